@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah,
-    SeriesCode, StampNumber,
+    AccountId, Action, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
+    PaymentReport, Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use stampede_storage::{
     CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger,
@@ -93,24 +93,28 @@ fn open_series() -> Command {
         PAYMENT_WINDOW_MS,
         [7; 8],
     );
-    Command::OpenSeries(terms.expect("terms"))
+    Action::OpenSeries(terms.expect("terms")).into()
 }
 
 fn orders_and_payments(count: u32, order_id: fn() -> Uuid) -> (Vec<Command>, Vec<Command>) {
     let ids: Vec<_> = (0..count).map(|_| order_id()).collect();
-    let place = |id: &Uuid| Command::PlaceOrder {
-        order: OrderId::from_bytes(id.into_bytes()),
-        account: AccountId::new("portal-17").expect("an account"),
-        series: series_code(),
-        quantity: Quantity::new(2).expect("a quantity"),
+    let place = |id: &Uuid| {
+        Command::new(Action::PlaceOrder {
+            order: OrderId::from_bytes(id.into_bytes()),
+            account: AccountId::new("portal-17").expect("an account"),
+            series: series_code(),
+            quantity: Quantity::new(2).expect("a quantity"),
+        })
     };
-    let pay = |id: &Uuid| Command::RecordPayment {
-        payment: PaymentName {
-            gateway: Gateway::new("midtrans").expect("a gateway"),
-            payment_id: PaymentId::new(&id.to_string()).expect("a payment id"),
-        },
-        order: OrderId::from_bytes(id.into_bytes()),
-        amount: Rupiah::payment(2 * FACE_VALUE_IDR).expect("an amount"),
+    let pay = |id: &Uuid| {
+        Command::from(PaymentReport::new(
+            PaymentName {
+                gateway: Gateway::new("midtrans").expect("a gateway"),
+                payment_id: PaymentId::new(&id.to_string()).expect("a payment id"),
+            },
+            OrderId::from_bytes(id.into_bytes()),
+            Rupiah::payment(2 * FACE_VALUE_IDR).expect("an amount"),
+        ))
     };
     (ids.iter().map(place).collect(), ids.iter().map(pay).collect())
 }

@@ -120,7 +120,7 @@ pub(crate) fn export(
             let mut responses: Vec<_> = page
                 .into_iter()
                 .filter(|entry| entry.position.index <= until)
-                .map(|entry| Ok(export_response(entry, logged_command)))
+                .map(|entry| Ok(export_response(entry, wire::logged_command)))
                 .collect();
             match rest {
                 Ok(rest) => Some((stream::iter(responses), rest)),
@@ -143,9 +143,12 @@ pub(crate) fn export_of_drill(
 ) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
     let drill = handler.drill();
     let records = audit_stream::export(handler.clone(), from, end);
-    let own = move |command: &Command| match command.in_ledger() {
-        (ledger, command) if ledger == drill => logged_command(command),
-        _ => admin::LoggedCommand::default(),
+    let own = move |command: &Command| {
+        if command.drill == drill {
+            wire::logged_action(&command.action)
+        } else {
+            admin::LoggedCommand::default()
+        }
     };
     let convert = move |stored: admin::ExportAuditResponse| {
         let record = decode_audit_record(&stored.record)
@@ -182,8 +185,4 @@ fn export_response(
         response.feature_level = level.0;
     }
     response
-}
-
-fn logged_command(command: &Command) -> admin::LoggedCommand {
-    admin::LoggedCommand { command: Some(wire::logged_command(command)) }
 }

@@ -13,7 +13,7 @@ use stampede_base::exit::counted;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{
-    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
+    Action, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
     Series, Totals,
 };
 use stampede_net::Call;
@@ -209,8 +209,8 @@ impl RecoveryService for Admin {
         let (call, request) = Call::begin(request);
         let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } = request;
         let settlement = admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference };
-        let Command::SettleRefund { payment, amount, reference } =
-            validate::settle_refund(&settlement)?
+        let Action::SettleRefund { payment, amount, reference } =
+            validate::settle_refund(&settlement)?.action
         else {
             unreachable!("a valid request is a settlement");
         };

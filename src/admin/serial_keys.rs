@@ -12,7 +12,8 @@ use stampede_api::wire::{self, validate};
 use stampede_consensus::{Consistency, MemberStatus, Peers as _};
 use stampede_domain::series::Origin;
 use stampede_domain::{
-    Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, Series, SeriesCode, serial_keys,
+    Action, Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, Series, SeriesCode,
+    serial_keys,
 };
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
@@ -73,10 +74,8 @@ impl Admin {
         call: &Call,
     ) -> Result<v1::Receipt, Failure> {
         let command = |key_check, origin| -> Result<Command, Failure> {
-            let Command::OpenSeries(terms) = validate::open_series(request, key_check)? else {
-                unreachable!("the request opens a series");
-            };
-            Ok(Command::OpenSeries(terms.with_origin(origin)))
+            let terms = validate::series_terms(request, key_check)?;
+            Ok(Action::OpenSeries(terms.with_origin(origin)).into())
         };
         // Validate the request with a placeholder key, to report bad input before any read.
         command(KeyCheck::default(), None)?;
@@ -227,7 +226,7 @@ impl Admin {
                 return Err(Failure::new(Reason::SerialKeyMissing, obstacles.join("; ")));
             }
         }
-        let command = call.rights.attribute(Command::RotateSerialKey { from, to })?;
+        let command = call.rights.attribute(Command::new(Action::RotateSerialKey { from, to }))?;
         let about = ("key_check", hex::encode(to));
         let receipt =
             self.execute(command, &Outcome::SerialKeyRotated, about, call.time_left()).await?;

@@ -2,16 +2,7 @@
 
 use serde_json::{Value, json};
 use stampede_domain::DocumentDigest;
-use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile, StampSource};
-
-pub(super) fn command(command: &DocumentCommand) -> Value {
-    match command {
-        DocumentCommand::Stamp { source, document, reference } => {
-            with_reference(stamp(source, *document), Some(*reference))
-        }
-        DocumentCommand::RecordSeal(sealed) => seal("RECORD_SEAL", sealed),
-    }
-}
+use stampede_domain::stamping::{DocumentRef, SealedFile, StampSource};
 
 pub(super) fn stamp(source: &StampSource, document: DocumentDigest) -> Value {
     let document = document.to_string();

@@ -9,8 +9,8 @@ use serde_json::{Map, Value, json};
 use stampede_domain::access::AccessChange;
 use stampede_domain::access::life_cycle::LifeCycleChange;
 use stampede_domain::cluster::{ClusterCommand, ClusterOutcome};
-use stampede_domain::stamping::StampSource;
-use stampede_domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{Action, Caller, Outcome, PaymentOutcome, SerialRange};
 use stampede_storage::StorageError;
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use stampede_storage::codec::decode_audit_record;
@@ -208,11 +208,14 @@ fn caller_fields(caller: &Caller) -> Value {
 }
 
 fn command(offset: u32, audited: &AuditedCommand) -> Value {
-    let mut fields = command_fields(&audited.command);
+    let mut fields = action_fields(&audited.command.action);
     fields.insert("offset".into(), json!(offset));
-    fields.extend(
-        audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))),
-    );
+    if let Some(caller) = &audited.command.caller {
+        fields.insert("caller".into(), caller_fields(caller));
+    }
+    if let Some(drill) = audited.command.drill {
+        fields.insert("drill".into(), json!(drill.to_string()));
+    }
     let (outcome, more) = outcome_fields(&audited.reply.outcome);
     fields.insert("outcome".into(), json!(outcome));
     fields.extend(more);
@@ -228,104 +231,93 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
     Value::Object(fields)
 }
 
-fn command_fields(command: &Command) -> Map<String, Value> {
-    let mut fields = object(match command {
-        Command::Attributed(attributed) => command_fields(&attributed.1).into(),
-        Command::Drill(drill) => command_fields(&drill.1)
-            .into_iter()
-            .chain([("drill".to_owned(), json!(drill.0.to_string()))])
-            .collect(),
-        Command::OpenSeries(terms) => with_origin(
-            terms.origin(),
-            json!({
-                "command": "OPEN_SERIES",
-                "series": terms.code().as_str(),
-                "first_number": terms.first_number().get(),
-                "capacity": terms.capacity(),
-                "face_value_idr": terms.face_value().as_idr(),
-                "payment_window_ms": terms.payment_window_ms(),
-                "key_check": hex::encode(terms.key_check()),
-            }),
-        ),
-        Command::PlaceOrder { order, account, series, quantity } => json!({
+fn action_fields(action: &Action) -> Map<String, Value> {
+    object(match action {
+        Action::OpenSeries(terms) => open_series(terms),
+        Action::PlaceOrder { order, account, series, quantity } => json!({
             "command": "PLACE_ORDER",
             "order_id": order.to_string(),
             "account_id": account.as_str(),
             "series": series.as_str(),
             "quantity": quantity.get(),
         }),
-        Command::RecordPayment { payment, order, amount } => {
-            money::payment(payment, *order, *amount, None)
-        }
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            money::payment(payment, *order, *amount, Some(details))
-        }
-        Command::ReversePayment { payment, reference, kind, amount } => {
+        Action::RecordPayment(report) => money::payment(report, !report.details.is_empty()),
+        Action::ReversePayment { payment, reference, kind, amount } => {
             money::reverse(payment, reference, *kind, *amount)
         }
-        Command::CorrectEntry { payment, entry, reason } => money::correct(payment, *entry, reason),
-        Command::AllowEntry { payment, entry } => money::allow(payment, *entry),
-        Command::VoidForSellerFault { order } => {
-            json!({"command": "VOID_FOR_SELLER_FAULT", "order_id": order.to_string()})
-        }
-        Command::CancelOrder { order } => {
+        Action::CorrectEntry { payment, entry, reason } => money::correct(payment, *entry, reason),
+        Action::AllowEntry { payment, entry } => money::allow(payment, *entry),
+        Action::CancelOrder { order } => {
             json!({"command": "CANCEL_ORDER", "order_id": order.to_string()})
         }
-        Command::VoidOrder { order } => {
-            json!({"command": "VOID_ORDER", "order_id": order.to_string()})
+        Action::VoidOrder { order, paid_by, is_seller_fault } => {
+            let name = if *is_seller_fault { "VOID_FOR_SELLER_FAULT" } else { "VOID_ORDER" };
+            let mut fields = json!({"command": name, "order_id": order.to_string()});
+            if let Some(paid_by) = paid_by {
+                fields["paid_by"] = json!(paid_by.to_string());
+            }
+            fields
         }
-        Command::StampDocument { order, document } => {
-            documents::stamp(&StampSource::Order(*order), *document)
+        Action::StampDocument { source, document, reference } => {
+            documents::with_reference(documents::stamp(source, *document), *reference)
         }
-        Command::StampFromAccount { account, document } => {
-            documents::stamp(&StampSource::Account(account.clone()), *document)
-        }
-        Command::Document(command) => documents::command(command),
-        Command::SettleRefund { payment, amount, reference } => json!({
+        Action::RecordSeal(sealed) => documents::seal("RECORD_SEAL", sealed),
+        Action::SettleRefund { payment, amount, reference } => json!({
             "command": "SETTLE_REFUND",
             "payment": payment.to_string(),
             "paid_out_idr": amount.as_idr(),
             "reference": reference.as_str(),
         }),
-        Command::SetSeriesState(change) => json!({
+        Action::SetSeriesState(change) => json!({
             "command": "SET_SERIES_STATE",
             "series": change.series.as_str(),
             "state": change.state.name(),
             "version": change.version,
         }),
-        Command::SetPolicy(terms) => json!({
+        Action::SetPolicy(terms) => json!({
             "command": "SET_POLICY",
             "version": terms.version(),
             "void_refund_percent": terms.void_refund_percent().get(),
             "void_window_ms": terms.void_window_ms(),
         }),
-        Command::Recovery(command) => recovery::command(command),
-        Command::Portal(command) => portals::command(command),
-        Command::Refund(command) => refunds::command(command),
-        Command::HoldOrders { order, for_ms } => {
+        Action::Recovery(command) => recovery::command(command),
+        Action::Portal(command) => portals::command(command),
+        Action::Refund(command) => refunds::command(command),
+        Action::SetRefundPolicy(policy) => refunds::set_policy(policy),
+        Action::HoldOrders { order, for_ms } => {
             let order = order.map(|order| order.to_string());
             json!({"command": "HOLD_ORDERS", "order_id": order, "for_ms": for_ms})
         }
-        Command::VoidPaidOrder { order, paid_by, is_seller_fault } => json!({
-            "command": if *is_seller_fault { "VOID_FOR_SELLER_FAULT" } else { "VOID_ORDER" },
-            "order_id": order.to_string(),
-            "paid_by": paid_by.to_string(),
-        }),
-        Command::ExpireOrders { limit } => json!({"command": "EXPIRE_ORDERS", "limit": limit}),
-        Command::RecordRestore { old_cluster, at_ms } => json!({
+        Action::ExpireOrders { limit } => json!({"command": "EXPIRE_ORDERS", "limit": limit}),
+        Action::RecordRestore { old_cluster, at_ms } => json!({
             "command": "RECORD_RESTORE",
             "old_cluster_id": uuid::Uuid::from_bytes(*old_cluster).to_string(),
             "restored_at_ms": at_ms,
         }),
-        Command::SkipSerials { series, floor } => {
+        Action::SkipSerials { series, floor } => {
             json!({"command": "SKIP_SERIALS", "series": series.as_str(), "floor": floor})
         }
-        Command::RotateSerialKey { from, to } => {
+        Action::RotateSerialKey { from, to } => {
             json!({"command": "ROTATE_SERIAL_KEY", "from_key_check": hex::encode(from), "to_key_check": hex::encode(to)})
         }
+    })
+}
+
+fn open_series(terms: &SeriesTerms) -> Value {
+    let mut fields = json!({
+        "command": "OPEN_SERIES",
+        "series": terms.code().as_str(),
+        "first_number": terms.first_number().get(),
+        "capacity": terms.capacity(),
+        "face_value_idr": terms.face_value().as_idr(),
+        "payment_window_ms": terms.payment_window_ms(),
+        "key_check": hex::encode(terms.key_check()),
     });
-    if let Command::OpenSeries(terms) = command {
-        fields.extend(terms.floor().map(|floor| ("floor".to_owned(), json!(floor))));
+    if let Some(origin) = terms.origin() {
+        fields["origin"] = json!(uuid::Uuid::from_bytes(origin).to_string());
+    }
+    if let Some(floor) = terms.floor() {
+        fields["floor"] = json!(floor);
     }
     fields
 }
@@ -399,12 +391,4 @@ fn object(value: Value) -> Map<String, Value> {
         Value::Object(object) => object,
         other => unreachable!("expected a JSON object, got {other}"),
     }
-}
-
-/// Adds the origin to the JSON of a series, if it has one.
-fn with_origin(origin: Option<[u8; 16]>, mut series: Value) -> Value {
-    if let Some(origin) = origin {
-        series["origin"] = json!(uuid::Uuid::from_bytes(origin).to_string());
-    }
-    series
 }

@@ -2,24 +2,21 @@
 
 use serde_json::{Value, json};
 use stampede_domain::{
-    Correction, CorrectionReason, OrderId, PaymentDetails, PaymentId, PaymentName, Place,
-    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
+    Correction, CorrectionReason, PaymentId, PaymentName, PaymentReport, Place, ReversalKind,
+    ReversedAmount, ReversedPayment, SettlementReference, Undone,
 };
 
-pub(super) fn payment(
-    payment: &PaymentName,
-    order: OrderId,
-    amount: Rupiah,
-    details: Option<&PaymentDetails>,
-) -> Value {
-    let mut fields = json!({"command": "RECORD_PAYMENT", "payment": payment.to_string(), "order_id": order.to_string(), "paid_idr": amount.as_idr()});
-    if let Some(details) = details {
+/// A payment lists its details only if it has any. A restored sale always lists them.
+pub(super) fn payment(report: &PaymentReport, lists_details: bool) -> Value {
+    let PaymentReport { name, order, amount, details } = report;
+    let mut fields = json!({"command": "RECORD_PAYMENT", "payment": name.to_string(), "order_id": order.to_string(), "paid_idr": amount.as_idr()});
+    if lists_details {
         fields["fee_idr"] = json!(details.fee.as_idr());
         fields["other_ids"] = details.other_ids.iter().map(PaymentId::as_str).collect();
         fields["exclusive_id"] = json!(details.exclusive_id.as_ref().map(PaymentId::as_str));
     }
     // Omit an absent method, so that lines from earlier releases render unchanged.
-    if let Some(method) = details.and_then(|details| details.method) {
+    if let Some(method) = details.method {
         fields["method"] = json!(method.name());
     }
     fields

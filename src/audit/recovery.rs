@@ -19,8 +19,7 @@ pub(super) fn command(command: &RecoveryCommand) -> Value {
         RecoveryCommand::Resume => json!({"command": "RESUME_TRAFFIC"}),
         RecoveryCommand::Finish => json!({"command": "FINISH_RECOVERY"}),
         RecoveryCommand::RestoreSale(sale) => {
-            let mut fields =
-                money::payment(&sale.payment, sale.order, sale.amount, Some(&sale.details));
+            let mut fields = money::payment(&sale.report(), true);
             fields["command"] = json!("RESTORE_SALE");
             fields["account_id"] = json!(sale.account.as_ref().map(AccountId::as_str));
             fields["lost_serials"] = serial_fields(&sale.serials);

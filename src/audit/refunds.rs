@@ -6,31 +6,31 @@ use stampede_domain::refund::approval::ManualEntry;
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::AttemptNote;
+use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::{Rupiah, SettlementReference};
 
 use super::money::with_amount;
 
+pub(super) fn set_policy(policy: &RefundPolicy) -> Value {
+    json!({
+        "command": "SET_REFUND_POLICY",
+        "version": policy.version,
+        "midtrans": policy.midtrans,
+        "xendit": policy.xendit,
+        "payout_links": policy.payout_links,
+        "dry_run": policy.is_dry_run,
+        "daily_cap_idr": policy.daily_cap.as_idr(),
+        "second_clerk_above_idr": policy.second_clerk_above.map(Rupiah::as_idr),
+    })
+}
+
 pub(super) fn command(command: &RefundCommand) -> Value {
-    match command {
-        RefundCommand::SetPolicy(policy) => json!({
-            "command": "SET_REFUND_POLICY",
-            "version": policy.version,
-            "midtrans": policy.midtrans,
-            "xendit": policy.xendit,
-            "payout_links": policy.payout_links,
-            "dry_run": policy.is_dry_run,
-            "daily_cap_idr": policy.daily_cap.as_idr(),
-            "second_clerk_above_idr": policy.second_clerk_above.map(Rupiah::as_idr),
-        }),
-        RefundCommand::Of(payment, action) | RefundCommand::AsOf(_, payment, action) => {
-            let mut fields = step(action);
-            fields["payment"] = json!(payment.to_string());
-            if let Some(read_index) = command.read_index() {
-                fields["read_index"] = json!(read_index);
-            }
-            fields
-        }
+    let mut fields = step(&command.step);
+    fields["payment"] = json!(command.payment.to_string());
+    if let Some(read_index) = command.read_index {
+        fields["read_index"] = json!(read_index);
     }
+    fields
 }
 
 fn step(step: &RefundStep) -> Value {

@@ -244,7 +244,7 @@ mod tests {
 
     use serde_json::{Value, json};
     use stampede_domain::series::SeriesTerms;
-    use stampede_domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber};
+    use stampede_domain::{Action, LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber};
     use stampede_storage::audit::{AuditBody, Replay};
     use stampede_storage::codec::encode_audit_record;
     use stampede_storage::{
@@ -265,7 +265,7 @@ mod tests {
         };
         let commands = [None, Some("A24"), Some("B24"), Some("A24")];
         let entries = (0..).zip(commands).map(|(index, code)| {
-            let open = |code| vec![stampede_domain::Command::OpenSeries(terms(code))];
+            let open = |code| vec![Action::OpenSeries(terms(code)).into()];
             let batch = |code| CommandBatch::new(LedgerTime(1_000 + index), open(code));
             let body = code.map_or(EntryBody::Blank, |code| EntryBody::Commands(batch(code)));
             CommittedEntry { position: LogPosition { term: 1, index }, body }

@@ -31,7 +31,7 @@
 
 use stampede_base::metrics::{Counter, Gauge};
 use stampede_domain::portal::PortalName;
-use stampede_domain::{Caller, Command, Role};
+use stampede_domain::{Action, Caller, Command, Role};
 
 use super::fair_share::Shares;
 use crate::limits;
@@ -141,12 +141,13 @@ pub(super) fn main_portal(commands: &[Command], from_peer: bool) -> PortalName {
 /// Returns the portal that gave the command. The caller's name decides, not the account id, because
 /// all batches of a stream must stay in one portal's lanes to keep their order.
 fn portal_of(command: &Command) -> PortalName {
-    let name = command.caller().filter(|caller| caller.role == Role::Portal).map(Caller::name);
+    let name =
+        command.caller.as_ref().filter(|caller| caller.role == Role::Portal).map(Caller::name);
     name.and_then(|name| PortalName::new(name).ok()).unwrap_or(PortalName::NONE)
 }
 
 pub fn places_order(command: &Command) -> bool {
-    matches!(command.in_ledger().1, Command::PlaceOrder { .. })
+    matches!(command.action, Action::PlaceOrder { .. })
 }
 
 /// One request counter per priority class.
@@ -184,7 +185,8 @@ impl QueueDepths {
 #[cfg(test)]
 mod tests {
     use stampede_domain::{
-        AccountId, Gateway, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode,
+        AccountId, Gateway, OrderId, PaymentId, PaymentName, PaymentReport, Quantity, Rupiah,
+        SeriesCode,
     };
 
     use super::*;
@@ -196,32 +198,29 @@ mod tests {
     fn place() -> Command {
         let account = AccountId::new("portal").expect("valid");
         let series = SeriesCode::new("A24").expect("valid");
-        Command::PlaceOrder {
+        Action::PlaceOrder {
             order: order(),
             account,
             series,
             quantity: Quantity::new(1).expect("valid"),
         }
+        .into()
     }
 
     fn pay() -> Command {
         let gateway = Gateway::new("midtrans").expect("valid");
         let payment_id = PaymentId::new("p").expect("valid");
         let payment = PaymentName { gateway, payment_id };
-        Command::RecordPayment {
-            payment,
-            order: order(),
-            amount: Rupiah::payment(10_000).expect("valid"),
-        }
+        PaymentReport::new(payment, order(), Rupiah::payment(10_000).expect("valid")).into()
     }
 
     #[test]
     fn request_is_classified_by_its_commands() {
-        let cancel = || Command::CancelOrder { order: order() };
+        let cancel = || Command::new(Action::CancelOrder { order: order() });
         for (commands, class) in [
             (vec![pay()], PriorityClass::Confirmation),
             (vec![pay(), pay()], PriorityClass::Confirmation),
-            (vec![Command::ExpireOrders { limit: 1 }], PriorityClass::Confirmation),
+            (vec![Command::new(Action::ExpireOrders { limit: 1 })], PriorityClass::Confirmation),
             (vec![cancel()], PriorityClass::Stamping),
             (vec![place()], PriorityClass::NewOrder),
             (vec![place(), pay()], PriorityClass::NewOrder),
@@ -235,7 +234,7 @@ mod tests {
 
     #[test]
     fn forwarded_batch_takes_the_class_of_its_lowest_command() {
-        let cancel = || Command::CancelOrder { order: order() };
+        let cancel = || Command::new(Action::CancelOrder { order: order() });
         for (commands, class) in [
             (vec![pay(), pay()], PriorityClass::Confirmation),
             (vec![cancel()], PriorityClass::Stamping),
@@ -249,14 +248,14 @@ mod tests {
 
     #[test]
     fn new_work_places_orders_and_carries_no_confirmation() {
-        let cancel = || Command::CancelOrder { order: order() };
+        let cancel = || Command::new(Action::CancelOrder { order: order() });
         let new = [vec![place()], vec![place(), place()], vec![cancel(), place()]];
         let rest = [
             vec![pay()],
             vec![place(), pay()],
             vec![cancel()],
             vec![cancel(), cancel()],
-            vec![Command::ExpireOrders { limit: 1 }],
+            vec![Command::new(Action::ExpireOrders { limit: 1 })],
         ];
         assert!(new.iter().all(|commands| is_new_work(commands)));
         assert!(!rest.iter().any(|commands| is_new_work(commands)));

@@ -32,7 +32,10 @@ pub(super) fn read(
         let entry = Place { offset: 0, ..*place }..=Place { offset: u32::MAX, ..*place };
         for place in wanted.range(entry) {
             let Some((command, _)) = record.command(place.offset)? else { continue };
-            callers.insert(*place, command.caller().map(ToString::to_string).unwrap_or_default());
+            callers.insert(
+                *place,
+                command.caller.as_ref().map(ToString::to_string).unwrap_or_default(),
+            );
         }
     }
     Ok(callers)

@@ -31,7 +31,7 @@ pub(super) fn read<'a>(
 /// command.
 pub(super) fn to_wire(refused: &TrailCommand) -> Option<RefusedCommand> {
     let Outcome::Refused(refusal) = refused.reply.outcome else { return None };
-    let description = refused.command.in_ledger().1.describe();
+    let description = refused.command.action.describe();
     let mut shown = RefusedCommand {
         reason: refusal.reason().to_owned(),
         message: refusal.to_string(),
@@ -45,7 +45,7 @@ pub(super) fn to_wire(refused: &TrailCommand) -> Option<RefusedCommand> {
             shown.quantity = quantity.get();
             RefusedAction::Order
         }
-        Effect::Payment { .. } | Effect::ReappliedPayment => RefusedAction::Payment,
+        Effect::Payment(_) | Effect::ReappliedPayment => RefusedAction::Payment,
         Effect::Void => RefusedAction::Void,
         Effect::Stamping { .. } | Effect::Seal(_) => RefusedAction::Stamping,
         Effect::Reversal { .. } | Effect::Dispute => RefusedAction::Reversal,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::command::Command;
+use super::command::Action;
 use super::ledger::Change;
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::payment::{Correction, PaymentOutcome, ReversedPayment};
@@ -83,20 +83,20 @@ pub enum Outcome {
     SealRecorded {
         count: u32,
     },
-    /// The outcome of every [`Command::Portal`](super::Command::Portal) that is not refused.
+    /// The outcome of every [`Action::Portal`] that is not refused.
     PortalUpdated,
 }
 
 impl Outcome {
-    /// If `command` recorded a payment with this outcome, returns the payment's name, its order and
+    /// If `action` recorded a payment with this outcome, returns the payment's name, its order and
     /// what became of it. After a restore, a recovery command records payments too.
     pub fn recorded_payment<'a>(
         &'a self,
-        command: &'a Command,
+        action: &'a Action,
     ) -> Option<(&'a PaymentName, OrderId, &'a PaymentOutcome)> {
         if let Self::PaymentRecorded(outcome) = self {
-            let (name, order, ..) = command.as_payment()?;
-            return Some((name, order, outcome));
+            let Action::RecordPayment(report) = action else { return None };
+            return Some((&report.name, report.order, outcome));
         }
         let Self::Recovery(outcome) = self else { return None };
         let RecoveryOutcome::Sold(sale) = &**outcome else { return None };

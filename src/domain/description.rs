@@ -1,23 +1,23 @@
 //! Command descriptions: the feature level, priority, roles, subject and effect of each command.
 //!
-//! Admission, authorisation, storage, search, leases and restores ask [`Command::describe`], so
+//! Admission, authorisation, storage, search, leases and restores ask [`Action::describe`], so
 //! they need no list of commands. It runs several times for each write, and must not allocate.
 
 use self::Hold::{InRehearsal, Never, WithTraffic};
 use self::Priority::{Confirmation, Normal};
-use crate::caller::Role::{self, Admin, Clerk, Drill, Gateway, Operator, Portal, Sealer};
-use crate::command::Command;
+use crate::caller::Role::{self, Admin, Clerk, Gateway, Operator, Portal, Sealer};
+use crate::command::Action;
 use crate::level::FeatureLevel;
 use crate::names::{
     AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode,
     SettlementReference, StampNumber,
 };
-use crate::payment::{PaymentDetails, ReversalKind, ReversedAmount};
+use crate::payment::{PaymentReport, ReversalKind, ReversedAmount};
 use crate::portal::PortalCommand;
 use crate::recovery::{LostSale, LostStamping, RecoveryCommand};
-use crate::refund::command::{PaidOut, RefundCommand, RefundStep};
+use crate::refund::command::{PaidOut, RefundStep};
 use crate::refund::payout::{AttemptNote, Channel};
-use crate::stamping::{DocumentCommand, DocumentRef, SealedFile, StampSource};
+use crate::stamping::{DocumentRef, SealedFile, StampSource};
 
 /// The facts about a command that are known without reading the ledger.
 #[derive(Debug, Clone, Copy)]
@@ -64,7 +64,7 @@ pub enum Effect<'a> {
     /// Reserves stamps for a new `order` of the `account`.
     Order { series: SeriesCode, quantity: Quantity },
     /// Records the `payment`, which may issue the stamps of the `order`.
-    Payment { amount: Rupiah, details: Option<&'a PaymentDetails> },
+    Payment(&'a PaymentReport),
     /// Voids the stamps of the `order`.
     Void,
     /// Puts a stamp of the `order`, or else of the `account`, on a document.
@@ -95,9 +95,7 @@ pub enum Effect<'a> {
     Other,
 }
 
-impl Command {
-    /// Describes the command. A wrapper takes only its level and priority from the command inside
-    /// it, so call [`Self::action`] or [`Self::in_ledger`] first to learn the rest.
+impl Action {
     #[must_use]
     pub const fn describe(&self) -> Description<'_> {
         match self {
@@ -111,39 +109,24 @@ impl Command {
                 order: Some(*order),
                 ..rules(FeatureLevel::BASE, Normal, WithTraffic, &[Admin, Clerk, Portal])
             },
-            Self::VoidOrder { order } => Description {
-                order: Some(*order),
-                effect: Effect::Void,
-                ..rules(FeatureLevel::BASE, Normal, WithTraffic, &[Admin, Clerk, Portal])
-            },
-            Self::VoidPaidOrder { order, is_seller_fault, .. } => {
+            Self::VoidOrder { order, paid_by, is_seller_fault } => {
+                let level = match (paid_by, is_seller_fault) {
+                    (Some(_), _) => FeatureLevel::SIX,
+                    (None, true) => FeatureLevel::ONE,
+                    (None, false) => FeatureLevel::BASE,
+                };
                 let roles: &[Role] =
                     if *is_seller_fault { &[Admin, Clerk] } else { &[Admin, Clerk, Portal] };
-                let rules = rules(FeatureLevel::SIX, Normal, WithTraffic, roles);
+                let rules = rules(level, Normal, WithTraffic, roles);
                 Description { order: Some(*order), effect: Effect::Void, ..rules }
             }
-            Self::VoidForSellerFault { order } => Description {
-                order: Some(*order),
-                effect: Effect::Void,
-                ..rules(FeatureLevel::ONE, Normal, WithTraffic, &[Admin, Clerk])
-            },
 
-            Self::RecordPayment { payment, order, amount } => Description {
-                order: Some(*order),
-                payment: Some(payment),
-                effect: Effect::Payment { amount: *amount, details: None },
-                ..rules(FeatureLevel::BASE, Confirmation, WithTraffic, &[Admin, Clerk, Gateway])
+            Self::RecordPayment(report) => Description {
+                order: Some(report.order),
+                payment: Some(&report.name),
+                effect: Effect::Payment(report),
+                ..rules(report.details.level(), Confirmation, WithTraffic, &[Admin, Clerk, Gateway])
             },
-            Self::RecordDetailedPayment { payment, order, amount, details } => {
-                let level =
-                    if details.method.is_some() { FeatureLevel::TWO } else { FeatureLevel::ONE };
-                Description {
-                    order: Some(*order),
-                    payment: Some(payment),
-                    effect: Effect::Payment { amount: *amount, details: Some(details) },
-                    ..rules(level, Confirmation, WithTraffic, &[Admin, Clerk, Gateway])
-                }
-            }
             Self::ReversePayment { payment, reference, kind, amount } => Description {
                 payment: Some(payment),
                 reference: Some(reference),
@@ -165,31 +148,23 @@ impl Command {
                 payment: Some(payment),
                 ..rules(FeatureLevel::FIVE, Confirmation, Never, &[Admin, Clerk])
             },
-            Self::Refund(command) => match &**command {
-                RefundCommand::Of(payment, step) => {
-                    Description { payment: Some(payment), ..describe_refund_step(step) }
-                }
-                RefundCommand::AsOf(_, payment, step) => Description {
-                    level: FeatureLevel::FIVE,
-                    payment: Some(payment),
-                    ..describe_refund_step(step)
-                },
-                RefundCommand::SetPolicy(_) => {
-                    rules(FeatureLevel::TWO, Confirmation, Never, &[Admin])
-                }
-            },
+            Self::Refund(command) => {
+                let step = describe_refund_step(&command.step);
+                let level =
+                    if command.read_index.is_some() { FeatureLevel::FIVE } else { step.level };
+                Description { level, payment: Some(&command.payment), ..step }
+            }
+            Self::SetRefundPolicy(_) => rules(FeatureLevel::TWO, Confirmation, Never, &[Admin]),
 
-            Self::StampDocument { order, document } => Description {
-                order: Some(*order),
-                effect: Effect::Stamping { document, reference: None },
-                ..rules(FeatureLevel::BASE, Normal, WithTraffic, &[Admin, Portal])
+            Self::StampDocument { source, document, reference } => Description {
+                effect: Effect::Stamping { document, reference: reference.as_ref() },
+                ..describe_stamping(source, reference.is_some())
             },
-            Self::StampFromAccount { account, document } => Description {
-                account: Some(account),
-                effect: Effect::Stamping { document, reference: None },
-                ..rules(FeatureLevel::ONE, Normal, WithTraffic, &[Admin, Portal])
+            Self::RecordSeal(seal) => Description {
+                stamp: Some((seal.series, seal.number)),
+                effect: Effect::Seal(seal),
+                ..rules(FeatureLevel::TWO, Normal, WithTraffic, &[Admin, Sealer])
             },
-            Self::Document(command) => describe_document(command),
 
             Self::OpenSeries(terms) => {
                 let level = match (terms.origin(), terms.floor()) {
@@ -213,42 +188,26 @@ impl Command {
             }
             Self::Recovery(command) => describe_recovery(command),
             Self::Portal(command) => describe_portal(command),
-
-            Self::Attributed(attributed) => {
-                let inner = attributed.1.describe();
-                let level = inner.level.at_least(attributed.0.level());
-                rules(level.at_least(FeatureLevel::ONE), inner.priority, Never, &[])
-            }
-            Self::Drill(drill) => {
-                let inner = drill.1.describe();
-                let level = inner.level.at_least(FeatureLevel::ONE);
-                rules(level, inner.priority, Never, &[Admin, Drill])
-            }
         }
     }
 }
 
-const fn describe_document(command: &DocumentCommand) -> Description<'_> {
-    match command {
-        DocumentCommand::Stamp { source, document, reference } => {
-            let effect = Effect::Stamping { document, reference: Some(reference) };
-            match source {
-                StampSource::Order(order) => Description {
-                    order: Some(*order),
-                    effect,
-                    ..rules(FeatureLevel::TWO, Normal, WithTraffic, &[Admin, Portal])
-                },
-                StampSource::Account(account) => Description {
-                    account: Some(account),
-                    effect,
-                    ..rules(FeatureLevel::TWO, Normal, WithTraffic, &[Admin, Portal, Sealer])
-                },
+const fn describe_stamping(source: &StampSource, has_reference: bool) -> Description<'_> {
+    match source {
+        StampSource::Order(order) => {
+            let level = if has_reference { FeatureLevel::TWO } else { FeatureLevel::BASE };
+            Description {
+                order: Some(*order),
+                ..rules(level, Normal, WithTraffic, &[Admin, Portal])
             }
         }
-        DocumentCommand::RecordSeal(seal) => Description {
-            stamp: Some((seal.series, seal.number)),
-            effect: Effect::Seal(seal),
-            ..rules(FeatureLevel::TWO, Normal, WithTraffic, &[Admin, Sealer])
+        StampSource::Account(account) if has_reference => Description {
+            account: Some(account),
+            ..rules(FeatureLevel::TWO, Normal, WithTraffic, &[Admin, Portal, Sealer])
+        },
+        StampSource::Account(account) => Description {
+            account: Some(account),
+            ..rules(FeatureLevel::ONE, Normal, WithTraffic, &[Admin, Portal])
         },
     }
 }

@@ -11,6 +11,7 @@
 //! Money is *received* and *refunded*. Stamps are *reserved*, *issued*, and later *stamped* or
 //! *voided*. Orders are *placed*.
 //!
+//! - **command**: an *action*, with the caller who asks for it and the ledger that it is for.
 //! - **series**: a range of serial numbers with one face value, opened by the operator.
 //! - **order**: an account's request for a quantity of stamps of one series, under an id that the
 //!   caller chose.
@@ -90,7 +91,7 @@ pub mod stamping;
 pub mod totals;
 
 pub use caller::{Caller, Credential, Role};
-pub use command::Command;
+pub use command::{Action, Command};
 pub use commands::{apply, clamp_time};
 pub use decision::{Decision, Outcome, Refusal, Reply};
 pub use drill::DrillId;
@@ -104,8 +105,8 @@ pub use order::{Issue, Order, OrderState, Revoked};
 #[doc(inline)]
 pub use payment::refund;
 pub use payment::{
-    Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, Reversal, ReversalKind,
-    ReversedAmount, ReversedPayment, Undone,
+    Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, PaymentReport, Reversal,
+    ReversalKind, ReversedAmount, ReversedPayment, Undone,
 };
 pub use policy::{Policy, PolicyTerms};
 pub use refund::{Refund, RefundReason, Settlement};

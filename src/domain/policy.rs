@@ -1,6 +1,6 @@
 //! Void policy: the share that a voluntary void refunds, and the window in which it is allowed. One
 //! policy is in force at a time, for all series. Older ones are kept, so that a retried
-//! [`SetPolicy`](crate::Command::SetPolicy) gets its original reply.
+//! [`SetPolicy`](crate::Action::SetPolicy) gets its original reply.
 
 use crate::limits;
 use crate::names::{InvalidValue, LedgerTime, Percent, Place, Rupiah, checked_range};

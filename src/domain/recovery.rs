@@ -15,14 +15,14 @@ use std::sync::Arc;
 
 use stampede_base::planted::RestoreBug;
 
-use super::command::Command;
+use super::command::{Action, Command};
 use super::decision::Outcome;
 use super::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentName, Rupiah, SeriesCode,
     SettlementReference, StampNumber,
 };
 use super::order::{Issue, Order};
-use super::payment::{Correction, Payment, PaymentDetails, PaymentOutcome};
+use super::payment::{Correction, Payment, PaymentDetails, PaymentOutcome, PaymentReport};
 use super::series::{SerialRange, Series};
 use super::stamping::{DocumentRef, SealedFile};
 
@@ -142,7 +142,7 @@ pub enum RecoveryCommand {
 
 impl From<RecoveryCommand> for Command {
     fn from(command: RecoveryCommand) -> Self {
-        Self::Recovery(Box::new(command))
+        Self::new(Action::Recovery(Box::new(command)))
     }
 }
 
@@ -229,6 +229,22 @@ pub struct SaleEffects {
 }
 
 impl LostSale {
+    pub fn new(report: PaymentReport, account: Option<AccountId>, serials: SerialRange) -> Self {
+        let PaymentReport { name, order, amount, details } = report;
+        Self { order, account, serials, payment: name, amount, details }
+    }
+
+    /// Returns the report of the payment that issued the order.
+    pub fn report(&self) -> PaymentReport {
+        let details = self.details.clone();
+        PaymentReport {
+            name: self.payment.clone(),
+            order: self.order,
+            amount: self.amount,
+            details,
+        }
+    }
+
     /// Returns the sale of an issued order. `payment` is the payment that issued the order, or
     /// `None` if a correction has removed it.
     pub fn from_order(order: &Order, payment: Option<&Payment>) -> Option<Self> {

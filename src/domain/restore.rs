@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::command::Command;
+use super::command::{Action, Command};
 use super::decision::Outcome;
 use super::description::Effect;
 use super::names::{LedgerTime, SeriesCode, StampNumber};
@@ -33,20 +33,18 @@ impl Discarded {
     /// Takes note of a command that was executed with `outcome`. A drill's commands are ignored,
     /// because test stamps need no gap.
     pub fn note(&mut self, command: &Command, outcome: &Outcome) {
-        if command.in_ledger().0.is_some() {
-            return;
-        }
+        let Some(command) = command.real_action() else { return };
         self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
-        let command = command.action();
+
         let (series, next) = match outcome {
             Outcome::SeriesOpened => {
-                let Command::OpenSeries(terms) = command else { return };
+                let Action::OpenSeries(terms) = command else { return };
                 self.opened.insert(terms.code(), terms.clone());
                 self.keys.push(terms.key_check());
                 (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))
             }
             Outcome::SerialsSkipped(gap) => {
-                let Command::SkipSerials { series, .. } = command else { return };
+                let Action::SkipSerials { series, .. } = command else { return };
                 (*series, gap.end)
             }
             Outcome::Recovery(recovery) if matches!(**recovery, RecoveryOutcome::Done) => {
@@ -54,7 +52,7 @@ impl Discarded {
                 (stamping.series, stamping.number.get() + 1)
             }
             Outcome::SeriesStateSet => {
-                let Command::SetSeriesState(change) = command else { return };
+                let Action::SetSeriesState(change) = command else { return };
                 // The records may come from several histories. A close in any of them is final.
                 let state = self.states.entry(change.series).or_insert(change.state);
                 if *state != SeriesState::Closed {
@@ -63,7 +61,7 @@ impl Discarded {
                 return;
             }
             Outcome::SerialKeyRotated => {
-                let Command::RotateSerialKey { to, .. } = command else { return };
+                let Action::RotateSerialKey { to, .. } = command else { return };
                 return self.keys.push(*to);
             }
             _ => {
@@ -95,11 +93,13 @@ impl Discarded {
 }
 
 impl LostStamping {
-    /// Returns the stamping that `command` made at time `at`, or `None` if it did not stamp a
+    /// Returns the stamping that `action` made at time `at`, or `None` if it did not stamp a
     /// document.
-    pub fn made_by(command: &Command, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
-        let (source, document, reference) = command.as_stamp()?;
-        match source {
+    pub fn made_by(action: &Action, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
+        let Action::StampDocument { ref source, document, reference } = *action else {
+            return None;
+        };
+        match *source {
             StampSource::Order(order) => {
                 let Outcome::DocumentStamped { series, number } = *outcome else { return None };
                 Some(Self { order, document, series, number, at, reference })
@@ -121,8 +121,8 @@ pub struct SeriesGap {
     pub gap: SerialGap,
     /// The gap reaches the end of the series, so the series is retired.
     pub is_retired: bool,
-    /// The command that makes the gap.
-    pub command: Command,
+    /// The action that makes the gap.
+    pub action: Action,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -157,18 +157,18 @@ pub fn gaps(
         }
     };
     let mut gaps = BTreeMap::new();
-    let mut add = |series, first, end, command: &dyn Fn(u64) -> Command| {
+    let mut add = |series, first, end, action: &dyn Fn(u64) -> Action| {
         let floor = choose_floor(series, first, end)?;
         let gap = SerialGap { first, end: floor };
         gaps.insert(
             series,
-            SeriesGap { series, gap, is_retired: floor == end, command: command(floor) },
+            SeriesGap { series, gap, is_retired: floor == end, action: action(floor) },
         );
         Ok(())
     };
     for series in kept {
         add(series.code, series.next_number(), series.end_number(), &|floor| {
-            Command::SkipSerials { series: series.code, floor }
+            Action::SkipSerials { series: series.code, floor }
         })?;
     }
     for terms in discarded
@@ -177,7 +177,7 @@ pub fn gaps(
         .filter(|terms| kept.iter().all(|series| series.code != terms.code()))
     {
         let open = |floor| {
-            Command::OpenSeries(
+            Action::OpenSeries(
                 terms.clone().with_floor(Some(floor)).expect("the floor is within the series"),
             )
         };
@@ -198,17 +198,16 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
     // first discarded series.
     let keys = &keys[kept_keys.len().saturating_sub(1)..];
     let rotations =
-        keys.windows(2).map(|pair| Command::RotateSerialKey { from: pair[0], to: pair[1] });
-    let mut commands: Vec<_> =
-        rotations.chain(gaps.iter().map(|gap| gap.command.clone())).collect();
+        keys.windows(2).map(|pair| Action::RotateSerialKey { from: pair[0], to: pair[1] });
+    let mut actions: Vec<_> = rotations.chain(gaps.iter().map(|gap| gap.action.clone())).collect();
     let position = |key| keys.iter().position(|known| *known == key).unwrap_or_default();
     // The sort is stable, so a rotation stays ahead of the series of its key.
-    commands.sort_by_key(|command| match command {
-        Command::RotateSerialKey { to, .. } => position(*to),
-        Command::OpenSeries(terms) => position(terms.key_check()),
+    actions.sort_by_key(|action| match action {
+        Action::RotateSerialKey { to, .. } => position(*to),
+        Action::OpenSeries(terms) => position(terms.key_check()),
         _ => 0,
     });
-    commands
+    actions.into_iter().map(Command::new).collect()
 }
 
 /// Returns the commands that stop the series of `gaps` again, if the discarded records left them
@@ -224,7 +223,7 @@ pub fn stops(kept: &[Series], discarded: &Discarded, gaps: &[SeriesGap]) -> Vec<
         }
 
         let version = kept.map_or(0, Series::state_version) + 1;
-        Some(Command::SetSeriesState(StateChange { series: gap.series, state, version }))
+        Some(Action::SetSeriesState(StateChange { series: gap.series, state, version }).into())
     };
     gaps.iter().filter_map(stop).collect()
 }

@@ -17,8 +17,8 @@ use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::{
-    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Refund, Reversal,
-    ReversedAmount, Rupiah,
+    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, PaymentReport, Refund,
+    Reversal, ReversedAmount, Rupiah,
 };
 
 use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
@@ -484,8 +484,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         confirmed: Option<&Confirmed>,
         deadline: &Deadline,
     ) -> Result<Command, WebhookResponse> {
-        let command = Command::RecordPayment { payment, order: subject.order, amount };
-        self.with_details(command, self.trusted_details(subject, confirmed), deadline).await
+        let report = PaymentReport::new(payment, subject.order, amount);
+        self.with_details(report, self.trusted_details(subject, confirmed), deadline).await
     }
 
     pub(super) async fn submit_for(

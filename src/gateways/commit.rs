@@ -9,8 +9,8 @@ use stampede_domain as domain;
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::{
-    Caller, Command, Credential, LedgerView as _, Payment, PaymentName, Refund, Refusal, Reply,
-    ReversedPayment, Role, Rupiah, doubt,
+    Action, Caller, Command, Credential, LedgerView as _, Payment, PaymentName, Refund, Refusal,
+    Reply, ReversedPayment, Role, Rupiah, doubt,
 };
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::methods::CallKind;
@@ -22,11 +22,10 @@ use super::response::WebhookResponse;
 use super::{Outcome, Source, planted};
 
 fn payment_of(command: &Command) -> Option<&PaymentName> {
-    match command {
-        Command::RecordPayment { payment, .. }
-        | Command::RecordDetailedPayment { payment, .. }
-        | Command::ReversePayment { payment, .. } => Some(payment),
-        Command::Refund(command) => command.step().map(|(payment, _)| payment),
+    match &command.action {
+        Action::RecordPayment(report) => Some(&report.name),
+        Action::ReversePayment { payment, .. } => Some(payment),
+        Action::Refund(command) => Some(&command.payment),
         _ => None,
     }
 }

@@ -5,7 +5,8 @@ use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::{
-    Command, LedgerView, Order, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah,
+    Command, LedgerView, Order, OrderId, Payment, PaymentDetails, PaymentId, PaymentName,
+    PaymentReport, Rupiah,
 };
 use stampede_net::errors::Failure;
 
@@ -65,7 +66,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         about.order = Some(ours);
         about.payment =
             recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take());
-        if let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) =
+        if let ReportedStatus::Paid(PaymentReport { order, name: payment, .. }) =
             &mut notification.told
         {
             *order = ours;
@@ -122,8 +123,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         request: &PaymentName,
         deadline: &Deadline,
     ) -> Result<(), WebhookResponse> {
-        let ReportedStatus::Paid(Command::RecordPayment { payment, order, .. }) =
-            &notification.told
+        let ReportedStatus::Paid(PaymentReport { name: payment, order, .. }) = &notification.told
         else {
             return Ok(());
         };
@@ -154,22 +154,21 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(None)
     }
 
-    /// Adds `details` to a `RecordPayment` command.
+    /// Returns the command that records a payment with these `details`.
     pub(super) async fn with_details(
         &self,
-        command: Command,
+        report: PaymentReport,
         mut details: PaymentDetails,
         deadline: &Deadline,
     ) -> Result<Command, WebhookResponse> {
-        let Command::RecordPayment { payment, order, amount } = command else {
-            return Ok(command);
-        };
         // A seller may list a fee without charging it. So if the buyer paid exactly the price,
         // record no fee.
-        if details.fee > Rupiah::ZERO && self.price_of(order, deadline).await? == Some(amount) {
+        if details.fee > Rupiah::ZERO
+            && self.price_of(report.order, deadline).await? == Some(report.amount)
+        {
             details.fee = Rupiah::ZERO;
         }
-        Ok(Command::record_payment(payment, order, amount, details))
+        Ok(PaymentReport { details, ..report }.into())
     }
 
     /// Infers the fee of a Xendit session from its capture, as the amount paid above the price. If
@@ -180,7 +179,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         notification: &mut Notification,
         deadline: &Deadline,
     ) -> Result<(), WebhookResponse> {
-        let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) =
+        let ReportedStatus::Paid(PaymentReport { name: payment, order, amount, .. }) =
             &notification.told
         else {
             return Ok(());
@@ -207,19 +206,16 @@ impl<N: LedgerNode> WebhookServer<N> {
     /// ledger needs no confirmation, because it is only replayed.
     pub(super) async fn handle_paid(
         &self,
-        command: Command,
+        report: PaymentReport,
         notification: &Notification,
         deadline: &mut Deadline,
     ) -> Handled {
-        let (Some(subject), Command::RecordPayment { amount, .. }) =
-            (Subject::from_notification(notification), &command)
-        else {
-            let command =
-                self.with_details(command, notification.details.clone(), deadline).await?;
+        let Some(subject) = Subject::from_notification(notification) else {
+            let command = self.with_details(report, notification.details.clone(), deadline).await?;
             return Ok(self.record(vec![command], deadline).await);
         };
         let unconfirmed = match self.current_status(notification, deadline).await {
-            Ok(None) => return self.record_unconfirmed(subject, *amount, deadline).await,
+            Ok(None) => return self.record_unconfirmed(subject, report.amount, deadline).await,
             Ok(Some(ChargeStatus::Paid(confirmed))) => {
                 let words = "notified as paid, but the money has gone back";
                 return self.follow_and_check_lag(words, notification, confirmed, deadline).await;
@@ -252,8 +248,9 @@ impl<N: LedgerNode> WebhookServer<N> {
             self.remember(notification, unconfirmed.outcome, deadline).await;
             return Err(unconfirmed);
         };
-        let command =
-            self.payment_command(subject, payment.name.clone(), *amount, None, deadline).await?;
+        let command = self
+            .payment_command(subject, payment.name.clone(), report.amount, None, deadline)
+            .await?;
         Ok(self.record(vec![command], deadline).await.naming(payment.name))
     }
 

@@ -7,8 +7,8 @@
 use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::{
-    Command, LedgerView, Order, OrderState, Payment, PaymentName, PaymentOutcome, ReversalKind,
-    ReversedAmount, Rupiah,
+    Action, Command, LedgerView, Order, OrderState, Payment, PaymentName, PaymentOutcome,
+    ReversalKind, ReversedAmount, Rupiah,
 };
 
 use super::confirm::{not_now, unavailable};
@@ -60,8 +60,8 @@ fn may_still_issue<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V
 /// Returns the payment and the amount of the last reversal, if it is a refund that states an
 /// amount. A chargeback is never deferred, because no later look-up would find it.
 fn stated_part(commands: &[Command]) -> Option<(&PaymentName, Rupiah)> {
-    let last = commands.iter().rev().find_map(|command| match command.action() {
-        Command::ReversePayment { payment, kind, amount, .. } => Some((payment, *kind, *amount)),
+    let last = commands.iter().rev().find_map(|command| match &command.action {
+        Action::ReversePayment { payment, kind, amount, .. } => Some((payment, *kind, *amount)),
         _ => None,
     });
     let (payment, ReversalKind::Refund, amount) = last? else { return None };

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::Error as _;
 use sha2::{Digest, Sha256};
 use stampede_domain::serial_code::SerialKey;
-use stampede_domain::{Command, Gateway, OrderId, PaymentId, PaymentName, Rupiah};
+use stampede_domain::{Gateway, OrderId, PaymentId, PaymentName, PaymentReport, Rupiah};
 use stampede_input::gateway::{is_reserved_order_id, parse_own_order};
 
 use super::{Rejected, Source, malformed};
@@ -151,14 +151,14 @@ fn verbatim_or_digest(id: &str) -> PaymentId {
 
 /// # Errors
 /// The amount is missing or out of range for a payment.
-pub(super) fn record_payment(
+pub(super) fn payment_report(
     payment: PaymentName,
     order: OrderId,
     amount: Field<'_>,
-) -> Result<Command, Rejected> {
+) -> Result<PaymentReport, Rejected> {
     let amount_idr = whole_rupiah(amount.required()?)?;
     let amount = Rupiah::payment(amount_idr).map_err(|limit| malformed(amount.name, limit))?;
-    Ok(Command::RecordPayment { payment, order, amount })
+    Ok(PaymentReport::new(payment, order, amount))
 }
 
 /// Parses `20000` or `20000.00`. Rupiah have no cents, so any other fraction is rejected, not

@@ -355,9 +355,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
 
         match notification.told.clone() {
-            ReportedStatus::Paid(command) => {
-                self.handle_paid(command, notification, deadline).await
-            }
+            ReportedStatus::Paid(report) => self.handle_paid(report, notification, deadline).await,
             ReportedStatus::NotYet => Ok(WebhookResponse::new(Outcome::Ignored, None)),
             ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await,
             ReportedStatus::Reversed(words) => {

@@ -45,7 +45,7 @@ pub use midtrans::StatusClient;
 pub use midtrans::snap::{SharedSnapKeys, SnapKey};
 pub use poll::{Polling, UnpaidOrders};
 use stampede_domain::{
-    Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah,
+    OrderId, PaymentDetails, PaymentName, PaymentReport, ReversalKind, ReversedAmount, Rupiah,
     SettlementReference,
 };
 pub use stampede_input::gateway::Source;
@@ -113,8 +113,8 @@ pub struct NotificationIds {
 /// Payment status that a gateway reported. The strings are in the gateway's own terms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReportedStatus {
-    /// Paid. Holds the `RecordPayment` command.
-    Paid(Command),
+    /// Paid. The payment's details are in the notification.
+    Paid(PaymentReport),
     /// Still pending, a test of the webhook URL, or an event in which no money moves.
     NotYet,
     /// Ended unpaid. The ledger knows whether it was paid earlier.

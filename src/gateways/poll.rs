@@ -13,7 +13,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::{
-    Command, Gateway, LedgerTime, Order, OrderId, PaymentDetails, PaymentId, PaymentName,
+    Gateway, LedgerTime, Order, OrderId, PaymentDetails, PaymentId, PaymentName, PaymentReport,
 };
 use tokio::time::{Instant, sleep};
 
@@ -175,11 +175,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             order: Some(order),
             transaction: None,
         };
-        let paid = ReportedStatus::Paid(Command::RecordPayment {
-            payment,
-            order,
-            amount: confirmed.amount,
-        });
+        let paid = ReportedStatus::Paid(PaymentReport::new(payment, order, confirmed.amount));
         let details = PaymentDetails::default();
         let polled = Notification {
             about,

@@ -5,7 +5,7 @@
 //! earlier attempt of a paid charge, so without GET Status an operator has to decide.
 
 use stampede_api::ledger_node::LedgerNode;
-use stampede_domain::{Command, PaymentName};
+use stampede_domain::{Action, Command, PaymentName};
 
 use super::confirm::{Handled, reversed, unknown};
 use super::deadline::Deadline;
@@ -22,12 +22,13 @@ fn ignored() -> WebhookResponse {
 
 impl ReportedReversal {
     pub(super) fn command(&self, payment: PaymentName) -> Command {
-        Command::ReversePayment {
+        Action::ReversePayment {
             payment,
             reference: self.reference.clone(),
             kind: self.kind,
             amount: self.amount,
         }
+        .into()
     }
 }
 

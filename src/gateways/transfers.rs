@@ -12,7 +12,7 @@ use stampede_consensus::Consistency;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::attempt_of_key;
 use stampede_domain::{
-    Command, LedgerView, Payment, Refund, Reversal, ReversalKind, ReversedAmount, Rupiah,
+    Action, Command, LedgerView, Payment, Refund, Reversal, ReversalKind, ReversedAmount, Rupiah,
     SettlementReference,
 };
 use stampede_input::gateway::UUID_CHARS;
@@ -164,7 +164,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                     return Ok(reversed(&possible_duplicate_message(same)).explained(words));
                 }
                 let amount = ReversedAmount::Part(amount);
-                Command::ReversePayment { payment: name, reference, kind, amount }
+                Command::new(Action::ReversePayment { payment: name, reference, kind, amount })
             }
             // This reference belongs to a reversal or an automatic refund, which a failed payout
             // must not undo. Record nothing, and ask for a review.

@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use stampede_api::ledger_node::LedgerNode;
-use stampede_domain::{Command, FeatureLevel, PaymentId};
+use stampede_domain::{Action, Command, FeatureLevel, PaymentId};
 use stampede_net::subject::Notes;
 use tokio::time::{Instant, sleep};
 
@@ -124,7 +124,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         if order.is_none() || self.handler.node().level() < FeatureLevel::SIX {
             return false;
         }
-        let command = Command::HoldOrders { order, for_ms: hold.as_secs() * 1_000 };
+        let command = Command::new(Action::HoldOrders { order, for_ms: hold.as_secs() * 1_000 });
         self.handler.submit(vec![command], deadline.left()).await.is_ok()
     }
 
@@ -151,11 +151,11 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     async fn try_again(&self, mut remembered: Remembered) -> Outcome {
         let notification = &remembered.notification;
-        let ReportedStatus::Paid(command) = notification.told.clone() else {
+        let ReportedStatus::Paid(report) = notification.told.clone() else {
             return Outcome::Ignored;
         };
         let (Ok(response) | Err(response)) =
-            self.handle_paid(command, notification, &mut Deadline::start()).await;
+            self.handle_paid(report, notification, &mut Deadline::start()).await;
         let outcome = response.outcome;
 
         let age = remembered.since.elapsed();

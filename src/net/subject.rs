@@ -80,7 +80,7 @@ impl Subject {
     }
 
     pub fn set_command(&mut self, command: &Command) {
-        let description = command.action().describe();
+        let description = command.action.describe();
         self.order = description.order;
         self.payment = description.payment.cloned();
         self.account = description.account.map(|account| AccountDigest::of(account.as_str()));

@@ -8,10 +8,10 @@ use stampede_base::clock;
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::Channel;
-use stampede_domain::{Command, Outcome, PaymentName, Refusal};
+use stampede_domain::{Action, Command, Outcome, PaymentName, Refusal};
 use stampede_gateways::Source;
 use stampede_net::errors::{Failure, Reason};
 use tokio::time::Instant;
@@ -104,11 +104,9 @@ impl<N: LedgerNode> Refunder<N> {
         if commit_info.replayed {
             return Ok(Committed::Replayed);
         }
-        if let Command::Refund(command) = command.action()
-            && let RefundCommand::Of(_, step) = &**command
-        {
-            log_if_for_a_clerk(records, step);
-            self.count(records, step);
+        if let Action::Refund(command) = &command.action {
+            log_if_for_a_clerk(records, &command.step);
+            self.count(records, &command.step);
         }
         Ok(Committed::Done)
     }

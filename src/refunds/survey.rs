@@ -172,12 +172,12 @@ pub fn holds_refunds(totals: &Totals) -> bool {
 #[cfg(test)]
 mod tests {
     use stampede_domain as domain;
-    use stampede_domain::refund::command::{RefundCommand, RefundStep};
+    use stampede_domain::refund::command::RefundStep;
     use stampede_domain::refund::payout::{Channel, UNREACHABLE_BATCH};
     use stampede_domain::refund::policy::RefundPolicy;
     use stampede_domain::{
-        Command, Gateway, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId, PaymentName,
-        Rupiah, SettlementReference,
+        Action, Command, Gateway, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId,
+        PaymentName, PaymentReport, Rupiah, SettlementReference,
     };
 
     use super::*;
@@ -227,12 +227,8 @@ mod tests {
         fn pay(&mut self, at: LedgerTime, id: &str, method: PaymentMethod) {
             let order = OrderId::from_bytes([1; 16]);
             let amount = Rupiah::from_idr(100);
-            let details =
-                PaymentDetails { method: Some(method), ..PaymentDetails::default() }.into();
-            self.run(
-                at,
-                &Command::RecordDetailedPayment { payment: name(id), order, amount, details },
-            );
+            let details = PaymentDetails { method: Some(method), ..PaymentDetails::default() };
+            self.run(at, &Command::from(PaymentReport { name: name(id), order, amount, details }));
         }
 
         fn step(&mut self, at: LedgerTime, id: &str, step: RefundStep) {
@@ -255,7 +251,7 @@ mod tests {
             daily_cap: Rupiah::from_idr(1_000),
             ..RefundPolicy::default()
         };
-        books.run(day(1), &RefundCommand::SetPolicy(policy).into());
+        books.run(day(1), &Action::SetRefundPolicy(policy).into());
         for (at, id) in (1..).zip(["accepted", "sent", "rejected", "short", "stray"]) {
             books.pay(day(at), id, PaymentMethod::Qris);
         }
@@ -306,7 +302,11 @@ mod tests {
         let amount = Rupiah::from_idr(100);
         books.run(
             day(3),
-            &Command::SettleRefund { payment: name("old"), amount, reference: reference.clone() },
+            &Command::new(Action::SettleRefund {
+                payment: name("old"),
+                amount,
+                reference: reference.clone(),
+            }),
         );
         assert_eq!(books.survey(day(3)).oldest_due_at, Some(day(2)));
         books.step(day(4), "old", RefundStep::FailTransfer { reference });

@@ -18,7 +18,7 @@ use stampede_domain::recovery::{LostSale, LostStamping, RecoveryOutcome};
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Outcome,
+    AccountId, Action, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Outcome,
     PaymentName, PaymentOutcome, Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
 use stampede_storage::StorageError;
@@ -151,7 +151,7 @@ impl DiscardedWrites {
         for AuditedCommand { command, reply, .. } in
             record.body.commands().iter().filter(|audited| is_executed(audited))
         {
-            let (None, command) = command.in_ledger() else { continue };
+            let Some(command) = command.real_action() else { continue };
             self.transfers.add(command, &reply.outcome);
             if is_committed {
                 self.add_receipt(command, &reply.outcome, record.ledger_time);
@@ -159,7 +159,7 @@ impl DiscardedWrites {
         }
     }
 
-    fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
+    fn add_receipt(&mut self, command: &Action, outcome: &Outcome, at: LedgerTime) {
         let description = command.describe();
         match description.effect {
             Effect::Order { .. } => {
@@ -167,12 +167,15 @@ impl DiscardedWrites {
                 let Some(account) = description.account else { return };
                 self.accounts.insert(order, account.clone());
             }
-            Effect::Payment { .. } => {
-                if let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = outcome
-                    && let Some((payment, order, amount, details)) = command.as_payment()
-                {
-                    let details = details.cloned().unwrap_or_default();
-                    self.add_paid(order, *serials, payment, amount, details);
+            Effect::Payment(report) => {
+                if let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = outcome {
+                    self.add_paid(
+                        report.order,
+                        *serials,
+                        &report.name,
+                        report.amount,
+                        report.details.clone(),
+                    );
                 }
             }
             Effect::Stamping { .. } => {

@@ -3,12 +3,13 @@
 
 use std::ops::Range;
 
+use stampede_domain::description::Effect;
 use stampede_domain::payment::Correction;
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome};
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::stamping::{DocumentRef, SealedFile};
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome,
+    AccountId, Action, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome,
     Rupiah, SerialRange, SeriesCode, StampNumber,
 };
 use stampede_storage::StorageError;
@@ -93,11 +94,11 @@ impl Event {
     /// Returns the events of a command. There are none if the command was refused or replayed,
     /// belongs to a drill, or changes nothing that a buyer sees.
     fn caused_by(audited: &AuditedCommand) -> Vec<Self> {
-        let (drill, command) = audited.command.in_ledger();
-        if drill.is_some() || audited.reply.replayed {
+        let Some(command) = audited.command.real_action().filter(|_| !audited.reply.replayed)
+        else {
             return Vec::new();
-        }
-        if let Command::Recovery(command) = command
+        };
+        if let Action::Recovery(command) = command
             && let Outcome::Recovery(outcome) = &audited.reply.outcome
         {
             return Self::recovered(command, outcome);
@@ -140,29 +141,29 @@ impl Event {
         }
     }
 
-    fn ordinary(command: &Command, outcome: &Outcome) -> Option<Self> {
+    fn ordinary(command: &Action, outcome: &Outcome) -> Option<Self> {
         Some(match outcome {
             Outcome::OrderPlaced { amount, .. } => {
-                let Command::PlaceOrder { order, .. } = command else { return None };
+                let Action::PlaceOrder { order, .. } = command else { return None };
                 Self { amount: Some(*amount), ..Self::about_order("order_placed", order) }
             }
             Outcome::PaymentRecorded(outcome) => {
-                let (payment, order, amount, _) = command.as_payment()?;
-                Self::recorded(&order, payment, &amount, outcome)
+                let Action::RecordPayment(report) = command else { return None };
+                Self::recorded(&report.order, &report.name, &report.amount, outcome)
             }
             Outcome::OrderCancelled => {
-                let Command::CancelOrder { order } = command else { return None };
+                let Action::CancelOrder { order } = command else { return None };
                 Self::about_order("order_cancelled", order)
             }
             Outcome::OrderVoided { refund } => Self {
                 amount: Some(*refund),
-                ..Self::about_order(ORDER_VOIDED, &command.as_void()?)
+                ..Self::about_order(ORDER_VOIDED, &command.describe().order?)
             },
             Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
                 Self::stamped(&LostStamping::made_by(command, outcome, LedgerTime::default())?)
             }
             Outcome::SealRecorded { .. } => {
-                let seal = *command.as_seal()?;
+                let Effect::Seal(&seal) = command.describe().effect else { return None };
                 let serials = Some(Serials::one(seal.series, seal.number));
                 let document = Some(seal.document);
                 Self {
@@ -194,8 +195,8 @@ impl Event {
                     &it.failure.amount,
                 ),
                 RefundOutcome::Done => {
-                    let Command::Refund(command) = command else { return None };
-                    let RefundCommand::Of(payment, step) = &**command else { return None };
+                    let Action::Refund(command) = command else { return None };
+                    let RefundCommand { payment, step, .. } = &**command;
                     let RefundStep::Start { amount, .. } = step else { return None };
                     Self::about_money("refund_started", None, payment, amount)
                 }

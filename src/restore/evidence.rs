@@ -12,7 +12,7 @@ use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::restore::Discarded;
 use stampede_domain::{
-    Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference, Undone,
+    Action, Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference, Undone,
 };
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
 use stampede_storage::{LogPosition, StorageError};
@@ -189,7 +189,7 @@ impl Evidence {
             if source.is_backup_target() {
                 self.last_archived_at = self.last_archived_at.max(record.ledger_time);
             }
-            executed().for_each(|audited| self.note_leases(audited.command.action()));
+            executed().for_each(|audited| self.note_leases(&audited.command));
             if is_committed
                 && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash))
             {
@@ -234,18 +234,18 @@ impl Evidence {
             _ => outcome.issued_end().is_some(),
         };
         self.issued.note(command, outcome);
-        self.has_issued_since_restore |= has_issued && command.in_ledger().0.is_none();
+        self.has_issued_since_restore |= has_issued && command.drill.is_none();
 
         let is_payment = matches!(outcome, Outcome::PaymentRecorded(_));
         let is_sale = has_issued || is_payment || redeems_receipt(command);
-        self.sales += u64::from(is_sale && command.in_ledger().0.is_none());
+        self.sales += u64::from(is_sale && command.drill.is_none());
 
-        match command.action() {
-            Command::RecordRestore { .. } => {
+        match command.real_action() {
+            Some(Action::RecordRestore { .. }) => {
                 self.has_issued_since_restore = false;
                 self.restores.push(RecoveryTerms::default());
             }
-            Command::Recovery(command) => {
+            Some(Action::Recovery(command)) => {
                 if let RecoveryCommand::Begin(terms) = **command {
                     // These terms replace the defaults that the preceding `RecordRestore` added.
                     self.restores.pop_if(|last| *last == RecoveryTerms::default());
@@ -257,13 +257,13 @@ impl Evidence {
     }
 
     fn note_money_returned(&mut self, audited: &AuditedCommand) {
-        let (None, command) = audited.command.in_ledger() else { return };
+        let Some(action) = audited.command.real_action() else { return };
         let returned =
             |payment: &PaymentName, reference: &SettlementReference, amount| DiscardedTransfer {
                 payment: payment.clone(),
                 reference: reference.clone(),
                 amount,
-                command: command.clone(),
+                command: action.clone().into(),
             };
         let outcome = &audited.reply.outcome;
         if let Outcome::Refund(outcome) = outcome
@@ -277,7 +277,7 @@ impl Evidence {
             self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
         }
 
-        let Description { effect, payment, reference, .. } = command.describe();
+        let Description { effect, payment, reference, .. } = action.describe();
         match (effect, payment.zip(reference)) {
             (Effect::Reversal { .. }, Some((_, reference))) => {
                 if let Outcome::PaymentReversed(reversed) = outcome {
@@ -310,7 +310,7 @@ impl Evidence {
     }
 
     fn note_leases(&mut self, command: &Command) {
-        if let Command::Recovery(command) = command
+        if let Some(Action::Recovery(command)) = command.real_action()
             && let RecoveryCommand::SetLeases(change) = &**command
         {
             self.keep_newest_leases(SerialLeases {
@@ -354,7 +354,7 @@ pub(super) fn is_executed(audited: &AuditedCommand) -> bool {
 }
 
 fn redeems_receipt(command: &Command) -> bool {
-    let Command::Recovery(command) = command.action() else { return false };
+    let Action::Recovery(command) = &command.action else { return false };
     matches!(
         **command,
         RecoveryCommand::RestoreSale(_)

@@ -11,8 +11,8 @@ use stampede_domain::recovery::{RecoveryCommand, RecoveryCounts, RecoveryTerms};
 use stampede_domain::restore::{self, Discarded, FloorError, SeriesGap};
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    Change, Command, FeatureLevel, KeyCheck, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
-    Place, Rupiah, Series, SeriesCode, serial_keys,
+    Action, Change, Command, FeatureLevel, KeyCheck, LedgerTime, LedgerView as _, MemoryLedger,
+    Outcome, Place, Rupiah, Series, SeriesCode, serial_keys,
 };
 use stampede_storage::offline::Committed;
 
@@ -105,7 +105,7 @@ impl Loss {
         for (terms, _) in
             leases.ceilings.iter().filter(|(terms, _)| !kept.series.contains_key(&terms.code()))
         {
-            discarded.note(&Command::OpenSeries(terms.clone()), &Outcome::SeriesOpened);
+            discarded.note(&Action::OpenSeries(terms.clone()).into(), &Outcome::SeriesOpened);
         }
         // Without floors, each gap reaches the end of its series.
         let full_gaps = restore::gaps(&series, &discarded, &Floors::new()).map_err(wrong_floor)?;
@@ -318,7 +318,7 @@ fn drop_series_of_replaced_keys(
     given: &Floors,
 ) -> Result<(), Failure> {
     let replaced_keys = &kept_keys[..kept_keys.len().saturating_sub(1)];
-    let has_replaced_key = |gap: &SeriesGap| matches!(&gap.command, Command::OpenSeries(terms) if replaced_keys.contains(&terms.key_check()));
+    let has_replaced_key = |gap: &SeriesGap| matches!(&gap.action, Action::OpenSeries(terms) if replaced_keys.contains(&terms.key_check()));
     if let Some(gap) =
         gaps.iter().find(|gap| has_replaced_key(gap) && given.contains_key(&gap.series))
     {

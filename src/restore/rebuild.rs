@@ -16,7 +16,7 @@ use stampede_domain::cluster::{ClusterCommand, ClusterOutcome};
 use stampede_domain::recovery::RecoveryCommand;
 use stampede_domain::refund::policy::{day_of, start_of_day};
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, Payment, Refund, limits,
+    Action, Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, Payment, Refund, limits,
 };
 use stampede_storage::audit::AuditBody;
 use stampede_storage::codec::{corrupt, decode_audit_record};
@@ -262,10 +262,10 @@ impl<'a> Rebuild<'a> {
             self.append(term, cluster_entry(ClusterCommand::RaiseLevel { level })).await?;
         }
         let restored_at_index = self.end();
-        let record = Command::RecordRestore {
+        let record = Command::new(Action::RecordRestore {
             old_cluster: old_cluster.into_bytes(),
             at_ms: clock::unix_ms(),
-        };
+        });
         let at_recovery_point = CommandBatch::new(loss.kept.totals.ledger_time, vec![record]);
         self.append(term, EntryBody::Commands(at_recovery_point)).await?;
         if !Bug::RestoreSkipsSerialRule.is_active() {

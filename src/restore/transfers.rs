@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
-    Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
+    Action, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
 };
 
 /// Each payment's transfers, oldest first.
@@ -14,8 +14,8 @@ pub(super) struct Transfers(BTreeMap<PaymentName, Vec<(Rupiah, SettlementReferen
 
 impl Transfers {
     /// Adds or removes the transfer that an executed command recorded or undid.
-    pub(super) fn add(&mut self, command: &Command, outcome: &Outcome) {
-        let is_automatic = matches!(command, Command::Refund(_));
+    pub(super) fn add(&mut self, command: &Action, outcome: &Outcome) {
+        let is_automatic = matches!(command, Action::Refund(_));
         if let Some((payment, amount, reference)) = command.as_settlement()
             && (!is_automatic || *outcome == Outcome::RefundSettled)
         {
@@ -66,7 +66,8 @@ mod tests {
     use stampede_domain::refund::command::{PaidOut, RefundStep};
     use stampede_domain::refund::failure::{FailedTransfer, FailedTransferOf};
     use stampede_domain::{
-        Gateway, LedgerTime, OrderId, PaymentId, Place, Reversal, ReversedAmount, ReversedPayment,
+        Command, Gateway, LedgerTime, OrderId, PaymentId, Place, Reversal, ReversedAmount,
+        ReversedPayment,
     };
 
     use super::*;
@@ -111,7 +112,7 @@ mod tests {
                 outcome,
             );
         }
-        (Command::ReversePayment { payment, reference, kind, amount }, outcome)
+        (Command::new(Action::ReversePayment { payment, reference, kind, amount }), outcome)
     }
 
     fn paid_by_link(id: &str) -> (Command, Outcome) {
@@ -156,7 +157,7 @@ mod tests {
             failed("bounced-link"),
             failed("bounced-api"),
         ] {
-            transfers.add(&command, &outcome);
+            transfers.add(&command.action, &outcome);
         }
         let listed: Vec<_> =
             transfers.iter().map(|(_, amount, reference)| (amount, reference.as_str())).collect();

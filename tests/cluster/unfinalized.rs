@@ -7,13 +7,12 @@ use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::portal::PortalName;
 use stampede_domain::portal::command::{EndpointChange, PortalCommand};
 use stampede_domain::portal::endpoint::{EndpointTarget, SecretSeed};
-use stampede_domain::refund::command::RefundCommand;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, FeatureLevel, Gateway, KeyCheck, LedgerTime, OrderId, PaymentId,
-    PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
+    AccountId, Action, Command, FeatureLevel, Gateway, KeyCheck, LedgerTime, OrderId, PaymentId,
+    PaymentName, PaymentReport, Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use stampede_storage::offline::RestoredDir;
 use stampede_storage::proto::{MemberNode, VoterSet};
@@ -43,14 +42,14 @@ fn old_history(member: MemberNode, more: Vec<Command>) -> Vec<EntryBody> {
     let series = SeriesCode::new("CPN").unwrap();
     let first = StampNumber::new(1).unwrap();
     let terms = SeriesTerms::new(series, first, 100, 10_000, 600_000, key_check()).unwrap();
-    let order = Command::PlaceOrder {
+    let order = Command::new(Action::PlaceOrder {
         order: OrderId::parse(OVERDUE).unwrap(),
         account: AccountId::new("shop.ani").unwrap(),
         series,
         quantity: Quantity::new(1).unwrap(),
-    };
+    });
 
-    let commands = [vec![Command::OpenSeries(terms), order], more].concat();
+    let commands = [vec![Command::new(Action::OpenSeries(terms)), order], more].concat();
     let raise = ClusterCommand::RaiseLevel { level: LEVEL };
     let voter_sets = vec![VoterSet { node_ids: vec![member.node_id] }];
     vec![
@@ -179,8 +178,8 @@ fn unfinished_work(url: &str) -> Vec<Command> {
         payment_id: PaymentId::new("too-little").unwrap(),
     };
     let order = OrderId::parse(OVERDUE).unwrap();
-    let too_little = Command::RecordPayment { payment, order, amount: Rupiah::from_idr(5_000) };
-    vec![endpoint.into(), RefundCommand::SetPolicy(policy).into(), too_little]
+    let too_little = Command::from(PaymentReport::new(payment, order, Rupiah::from_idr(5_000)));
+    vec![endpoint.into(), Action::SetRefundPolicy(policy).into(), too_little]
 }
 
 #[test]

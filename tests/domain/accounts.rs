@@ -1,4 +1,4 @@
-//! `StampFromAccount`: tables, and seeded histories against a model that reads every record.
+//! Stampings from an account: tables, and seeded histories against a model that reads every record.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +6,10 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::{account_indexes_match_records, violations};
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, FeatureLevel, MemoryLedger, Order, OrderState, Outcome,
-    Payment, Place, Refusal, Reply, Role, Stamping,
+    AccountId, Action, Command, DocumentDigest, FeatureLevel, MemoryLedger, Order, OrderState,
+    Outcome, Payment, Place, Refusal, Reply, Role, Stamping,
 };
 
 use crate::properties::{play_in_batches, play_in_overlay, play_one_by_one};
@@ -151,7 +152,9 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<(bool, bool), u32>) -> Vec<(u6
         let command = any_command(&mut rng, &ledger);
         let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
-        if let Command::StampFromAccount { account, document } = &command {
+        if let Action::StampDocument { source: StampSource::Account(account), document, .. } =
+            &command.action
+        {
             assert_eq!(
                 reply,
                 expected(&before, first_of(log_index), account, *document),

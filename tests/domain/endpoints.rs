@@ -11,7 +11,8 @@ use stampede_domain::portal::endpoint::{
 };
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, Refusal, Role,
+    Action, Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, Refusal,
+    Role,
 };
 
 use crate::support::{assert_level_too_low, by};
@@ -163,7 +164,10 @@ fn gone_endpoint_keeps_its_cursor_until_it_is_enabled() {
 #[test]
 fn only_enabling_ends_the_hold_after_a_restore() {
     let restore = || {
-        (Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 }, Done(Outcome::RestoreRecorded))
+        (
+            Command::new(Action::RecordRestore { old_cluster: [1; 16], at_ms: 1 }),
+            Done(Outcome::RestoreRecorded),
+        )
     };
     let rotate = |version| (change(version, RotateSecret { secret: seed(2), overlap_ms: 0 }), DONE);
     assert_eq!(after([restore(), rotate(2)]).state, Disabled);

@@ -7,9 +7,9 @@ use proptest::test_runner::TestRunner;
 use stampede_domain::invariants::violations;
 use stampede_domain::portal::Quota;
 use stampede_domain::{
-    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Outcome, Overlay,
-    Payment, PaymentOutcome, Place, Policy, Refund, Refusal, Reply, Series, Stamping, apply,
-    clamp_time,
+    Action, Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Outcome,
+    Overlay, Payment, PaymentOutcome, PaymentReport, Place, Policy, Refund, Refusal, Reply, Series,
+    Stamping, apply, clamp_time,
 };
 
 use crate::support::*;
@@ -205,8 +205,8 @@ proptest! {
         let mut due = 0;
         let mut refunded = 0;
         for ((_, command), reply) in entries.iter().zip(&replies).filter(|(_, reply)| !reply.replayed) {
-            match (command, &reply.outcome) {
-                (Command::RecordPayment { amount, .. }, Outcome::PaymentRecorded(outcome)) => {
+            match (&command.action, &reply.outcome) {
+                (Action::RecordPayment(PaymentReport { amount, .. }), Outcome::PaymentRecorded(outcome)) => {
                     received += amount.as_idr();
                     match outcome {
                         PaymentOutcome::Applied(serials) =>
@@ -214,13 +214,13 @@ proptest! {
                         _ => due += amount.as_idr(),
                     }
                 }
-                (Command::VoidOrder { order }, Outcome::OrderVoided { refund }) => {
+                (Action::VoidOrder { order, .. }, Outcome::OrderVoided { refund }) => {
                     let value = ledger.peek::<Order>(order).expect("voided").amount.as_idr();
                     issued -= value;
                     held += value - refund.as_idr();
                     due += refund.as_idr();
                 }
-                (Command::SettleRefund { amount, .. }, Outcome::RefundSettled) => {
+                (Action::SettleRefund { amount, .. }, Outcome::RefundSettled) => {
                     due -= amount.as_idr();
                     refunded += amount.as_idr();
                 }
@@ -239,7 +239,7 @@ proptest! {
     fn order_is_issued_or_refunded_never_both(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
         for (entry, reply) in entries.iter().zip(&replies) {
-            let (Command::RecordPayment { payment, order, .. }, Outcome::PaymentRecorded(outcome)) = (&entry.1, &reply.outcome)
+            let (Action::RecordPayment(PaymentReport { name: payment, order, .. }), Outcome::PaymentRecorded(outcome)) = (&entry.1.action, &reply.outcome)
                 else { continue };
             let is_applied = matches!(outcome, PaymentOutcome::Applied(_));
             let is_issued = ledger.peek::<Order>(order).is_some_and(|order| order.is_issued());

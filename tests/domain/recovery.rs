@@ -7,8 +7,9 @@ use stampede_domain::recovery::{
 };
 use stampede_domain::series::SerialRange;
 use stampede_domain::{
-    AccountId, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Payment,
-    PaymentDetails, PaymentOutcome, Refusal, Role, Rupiah, Series, SettlementReference, Totals,
+    AccountId, Action, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
+    Payment, PaymentDetails, PaymentOutcome, Refusal, Role, Rupiah, Series, SettlementReference,
+    Totals,
 };
 
 use crate::support::*;
@@ -35,9 +36,9 @@ impl Story {
 
     /// Restores, and continues at `floor`.
     pub(crate) fn restored(mut self, floor: u64, terms: RecoveryTerms) -> Self {
-        let skip = Command::SkipSerials { series: series_code("A24"), floor };
+        let skip = Command::new(Action::SkipSerials { series: series_code("A24"), floor });
         self.all([
-            Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 },
+            Command::new(Action::RecordRestore { old_cluster: [1; 16], at_ms: 1 }),
             skip,
             RecoveryCommand::Begin(terms).into(),
         ]);
@@ -272,12 +273,12 @@ fn cancelled_order_takes_all_its_receipts_and_another_accounts_order_none() {
 
 #[test]
 fn receipt_names_the_fee_that_a_statement_did_not() {
-    let Command::Recovery(mut with_fee) = sale(2, 3, 2) else { unreachable!() };
+    let Action::Recovery(mut with_fee) = sale(2, 3, 2).action else { unreachable!() };
     let RecoveryCommand::RestoreSale(lost) = &mut *with_fee else { unreachable!() };
     lost.amount = Rupiah::from_idr(22_500);
     lost.details.fee = Rupiah::from_idr(2_500);
     let mut story = restored();
-    story.all([place(2, "ani", "A24", 2), pay("p2", 2, 22_500), Command::Recovery(with_fee)]);
+    story.all([place(2, "ani", "A24", 2), pay("p2", 2, 22_500), (*with_fee).into()]);
     assert_eq!(
         (story.totals().fees.as_idr(), story.totals().refunds_due(), story.totals().serials_issued),
         (2_500, 0, 5)

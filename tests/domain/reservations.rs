@@ -1,6 +1,6 @@
 //! How long an unpaid order keeps its stamps, and voids that come before the payment.
 
-use stampede_domain::{Command, Outcome, Refusal};
+use stampede_domain::{Action, Command, Outcome, Refusal};
 
 use crate::recovery::Story;
 use crate::support::*;
@@ -32,7 +32,7 @@ fn order_outlasts_its_deadline_by_the_grace_period() {
 #[test]
 fn outage_holds_only_the_orders_that_were_open() {
     let mut story = Story::reserved();
-    story.run_at(10_000, Command::HoldOrders { order: None, for_ms: 50_000 });
+    story.run_at(10_000, Command::new(Action::HoldOrders { order: None, for_ms: 50_000 }));
     story.run_at(10_001, place(3, "budi", "A24", 2));
 
     story.assert_expires(10_001 + RESERVED_MS, 1);
@@ -43,10 +43,10 @@ fn outage_holds_only_the_orders_that_were_open() {
 #[test]
 fn short_outage_does_not_inherit_the_hold_of_a_long_one() {
     let mut story = Story::reserved();
-    story.run_at(10, Command::HoldOrders { order: None, for_ms: 100_000 });
+    story.run_at(10, Command::new(Action::HoldOrders { order: None, for_ms: 100_000 }));
     story.run_at(20, place(3, "budi", "A24", 2));
     for at in [30, 40] {
-        story.run_at(at, Command::HoldOrders { order: None, for_ms: 10_000 });
+        story.run_at(at, Command::new(Action::HoldOrders { order: None, for_ms: 10_000 }));
     }
 
     story.assert_expires(10_039, 0);
@@ -58,7 +58,7 @@ fn short_outage_does_not_inherit_the_hold_of_a_long_one() {
 fn notified_payment_holds_only_its_order_and_no_hold_shortens_another() {
     let mut story = Story::reserved();
     for for_ms in [50_000, 10] {
-        story.run_at(0, Command::HoldOrders { order: Some(order_id(1)), for_ms });
+        story.run_at(0, Command::new(Action::HoldOrders { order: Some(order_id(1)), for_ms }));
     }
     story.assert_expires(49_999, 1);
     story.assert_expires(50_000, 1);
@@ -67,10 +67,12 @@ fn notified_payment_holds_only_its_order_and_no_hold_shortens_another() {
 #[test]
 fn late_copy_of_a_refused_void_takes_no_stamps() {
     let mut story = Story::reserved();
-    let named = |payment| Command::VoidPaidOrder {
-        order: order_id(1),
-        paid_by: payment_name(payment),
-        is_seller_fault: false,
+    let named = |payment| {
+        Command::new(Action::VoidOrder {
+            order: order_id(1),
+            paid_by: Some(payment_name(payment)),
+            is_seller_fault: false,
+        })
     };
     assert_eq!(story.run_at(1, void(1)), Outcome::Refused(Refusal::OrderNotIssued));
     story.run_at(2, pay("p", 1, 20_000));

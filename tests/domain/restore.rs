@@ -5,21 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use stampede_domain::restore::{self, Discarded, FloorError};
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Order, Outcome,
+    Action, Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Order, Outcome,
     PaymentOutcome, Refusal, SerialGap, Series, apply, serial_keys,
 };
 
 use crate::recovery::Story;
 use crate::support::*;
 
-const RECORD: Command = Command::RecordRestore { old_cluster: [1; 16], at_ms: 5 };
+const RECORD: Command = Command::new(Action::RecordRestore { old_cluster: [1; 16], at_ms: 5 });
 
 fn skip(floor: u64) -> Command {
-    Command::SkipSerials { series: series_code("A24"), floor }
+    Action::SkipSerials { series: series_code("A24"), floor }.into()
 }
 
 fn open_above(code: &str, floor: u64) -> Command {
-    Command::OpenSeries(terms(code, 100, 10).with_floor(Some(floor)).unwrap())
+    Action::OpenSeries(terms(code, 100, 10).with_floor(Some(floor)).unwrap()).into()
 }
 
 impl Story {
@@ -109,7 +109,7 @@ fn discarded_records_reopen_their_series_sealed_and_bound_every_floor() {
     let commands = |floors: &[(&str, u64)]| {
         let floors = floors.iter().map(|(code, floor)| (series_code(code), *floor)).collect();
         restore::gaps(&kept, &discarded, &floors)
-            .map(|gaps| gaps.into_iter().map(|gap| gap.command).collect::<Vec<_>>())
+            .map(|gaps| gaps.into_iter().map(|gap| Command::new(gap.action)).collect::<Vec<_>>())
     };
     assert_eq!(commands(&[]), Ok(vec![skip(110), open_above("B24", 110)]));
     assert_eq!(
@@ -156,7 +156,7 @@ proptest! {
         let floors: BTreeMap<_, _> = margin.map(|margin| (series_code("A24"), 120.min(reached + margin))).into_iter().collect();
         let series = restored.series();
         restored.run(RECORD);
-        restore::gaps(&series, &Discarded::default(), &floors).unwrap().iter().for_each(|gap| _ = restored.run(gap.command.clone()));
+        restore::gaps(&series, &Discarded::default(), &floors).unwrap().iter().for_each(|gap| _ = restored.run(gap.action.clone()));
         run(&mut restored, &after);
         prop_assert_eq!(&restored.serials() & &old.serials(), before);
     }
@@ -204,7 +204,7 @@ fn restore_on_a_later_day_stores_the_recovery_point_from_level_four() {
         (FeatureLevel::FOUR, DAY_MS, Some(now)),
     ] {
         let mut ledger = MemoryLedger::default();
-        let record = Command::RecordRestore { old_cluster: [1; 16], at_ms };
+        let record = Command::new(Action::RecordRestore { old_cluster: [1; 16], at_ms });
         let Ok(decision) = apply(&ledger, level, first_of(1), now, &record);
         decision.changes.into_iter().for_each(|change| ledger.absorb(change));
 

@@ -7,8 +7,8 @@ use stampede_domain::recovery::RecoveryTerms;
 use stampede_domain::restore::{self, Discarded};
 use stampede_domain::series::StateChange;
 use stampede_domain::{
-    Caller, Command, Credential, DrillId, FeatureLevel, Outcome, PaymentOutcome, Refusal, Role,
-    Series, SeriesState,
+    Action, Caller, Command, Credential, DrillId, FeatureLevel, Outcome, PaymentOutcome, Refusal,
+    Role, Series, SeriesState,
 };
 
 use crate::recovery::{Story, issued, sale, stamped};
@@ -18,7 +18,7 @@ const STOPS: [(SeriesState, Refusal); 2] =
     [(Paused, Refusal::SeriesPaused), (Closed, Refusal::SeriesClosed)];
 
 fn set_state_of(code: &str, state: SeriesState, version: u64) -> Command {
-    Command::SetSeriesState(StateChange { series: series_code(code), state, version })
+    Action::SetSeriesState(StateChange { series: series_code(code), state, version }).into()
 }
 
 fn set(state: SeriesState, version: u64) -> Command {

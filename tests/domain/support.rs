@@ -1,11 +1,12 @@
 //! Test support: shorthand for ids and commands, and a ledger that executes them.
 
 use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Caller, Command, CorrectionReason, Credential, DocumentDigest, FeatureLevel,
+    AccountId, Action, Caller, Command, CorrectionReason, Credential, DocumentDigest, FeatureLevel,
     Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId,
-    PaymentName, Place, PolicyTerms, Quantity, Refusal, Reply, ReversalKind, ReversedAmount, Role,
-    Rupiah, SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
+    PaymentName, PaymentReport, Place, PolicyTerms, Quantity, Refusal, Reply, ReversalKind,
+    ReversedAmount, Role, Rupiah, SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
 };
 
 pub(crate) const FACE_VALUE_IDR: u64 = 10_000;
@@ -53,25 +54,26 @@ fn terms_with_key(code: &str, first_number: u64, capacity: u64, key: u8) -> Seri
 }
 
 pub(crate) fn open(code: &str, first_number: u64, capacity: u64) -> Command {
-    Command::OpenSeries(terms(code, first_number, capacity))
+    Action::OpenSeries(terms(code, first_number, capacity)).into()
 }
 
 /// Opens a series with the key whose check repeats this byte. [`open`] uses 7.
 pub(crate) fn open_with_key(code: &str, key: u8) -> Command {
-    Command::OpenSeries(terms_with_key(code, 100, 10, key))
+    Action::OpenSeries(terms_with_key(code, 100, 10, key)).into()
 }
 
 pub(crate) fn rotate(from: u8, to: u8) -> Command {
-    Command::RotateSerialKey { from: [from; 8], to: [to; 8] }
+    Action::RotateSerialKey { from: [from; 8], to: [to; 8] }.into()
 }
 
 pub(crate) fn place(order: u8, account: &str, series: &str, stamps: u32) -> Command {
-    Command::PlaceOrder {
+    Action::PlaceOrder {
         order: order_id(order),
         account: AccountId::new(account).expect("valid"),
         series: series_code(series),
         quantity: quantity(stamps),
     }
+    .into()
 }
 
 pub(crate) fn pay(payment: &str, order: u8, amount_idr: u64) -> Command {
@@ -81,14 +83,16 @@ pub(crate) fn pay(payment: &str, order: u8, amount_idr: u64) -> Command {
 pub(crate) fn pay_through(gateway: &str, payment: &str, order: u8, amount_idr: u64) -> Command {
     let gateway = Gateway::new(gateway).expect("valid");
     let payment = PaymentName { gateway, ..payment_name(payment) };
-    Command::RecordPayment { payment, order: order_id(order), amount: Rupiah::from_idr(amount_idr) }
+    PaymentReport::new(payment, order_id(order), Rupiah::from_idr(amount_idr)).into()
+}
+
+pub(crate) fn report_of(command: &Command) -> PaymentReport {
+    let Action::RecordPayment(report) = &command.action else { panic!("not a payment") };
+    report.clone()
 }
 
 /// Adds a fee and further ids to a `RecordPayment`. An id that begins with `!` is exclusive.
 pub(crate) fn with_details(command: Command, fee_idr: u64, ids: &[&str]) -> Command {
-    let Command::RecordPayment { payment, order, amount } = command else {
-        panic!("not a payment")
-    };
     let id = |text: &str| PaymentId::new(text).expect("valid");
     let details = PaymentDetails {
         fee: Rupiah::from_idr(fee_idr),
@@ -96,36 +100,38 @@ pub(crate) fn with_details(command: Command, fee_idr: u64, ids: &[&str]) -> Comm
         exclusive_id: ids.iter().find_map(|text| text.strip_prefix('!')).map(id),
         method: None,
     };
-    Command::record_payment(payment, order, amount, details)
+    PaymentReport { details, ..report_of(&command) }.into()
 }
 
 /// A reference that begins with `c` is that of a chargeback.
 pub(crate) fn reverse(payment: &str, reference: &str, amount: ReversedAmount) -> Command {
     let kind =
         if reference.starts_with('c') { ReversalKind::Chargeback } else { ReversalKind::Refund };
-    Command::ReversePayment {
+    Action::ReversePayment {
         payment: payment_name(payment),
         reference: SettlementReference::new(reference).expect("valid"),
         kind,
         amount,
     }
+    .into()
 }
 
 pub(crate) fn correct(payment: &str, log_index: u64) -> Command {
     let reason = CorrectionReason::new("mistyped").expect("valid");
-    Command::CorrectEntry { payment: payment_name(payment), entry: first_of(log_index), reason }
+    Action::CorrectEntry { payment: payment_name(payment), entry: first_of(log_index), reason }
+        .into()
 }
 
 pub(crate) fn void_for_seller(order: u8) -> Command {
-    Command::VoidForSellerFault { order: order_id(order) }
+    Action::VoidOrder { order: order_id(order), paid_by: None, is_seller_fault: true }.into()
 }
 
 pub(crate) fn cancel(order: u8) -> Command {
-    Command::CancelOrder { order: order_id(order) }
+    Action::CancelOrder { order: order_id(order) }.into()
 }
 
 pub(crate) fn void(order: u8) -> Command {
-    Command::VoidOrder { order: order_id(order) }
+    Action::VoidOrder { order: order_id(order), paid_by: None, is_seller_fault: false }.into()
 }
 
 pub(crate) fn document(number: u8) -> DocumentDigest {
@@ -133,33 +139,42 @@ pub(crate) fn document(number: u8) -> DocumentDigest {
 }
 
 pub(crate) fn stamp_document(order: u8, number: u8) -> Command {
-    Command::StampDocument { order: order_id(order), document: document(number) }
+    Action::StampDocument {
+        source: StampSource::Order(order_id(order)),
+        document: document(number),
+        reference: None,
+    }
+    .into()
 }
 
 pub(crate) fn stamp_from(account: &str, number: u8) -> Command {
-    Command::StampFromAccount {
-        account: AccountId::new(account).expect("valid"),
+    Action::StampDocument {
+        source: StampSource::Account(AccountId::new(account).expect("valid")),
         document: document(number),
+        reference: None,
     }
+    .into()
 }
 
 pub(crate) fn settle(payment: &str, amount_idr: u64, reference: &str) -> Command {
     let reference = SettlementReference::new(reference).expect("valid");
-    Command::SettleRefund {
+    Action::SettleRefund {
         payment: payment_name(payment),
         amount: Rupiah::from_idr(amount_idr),
         reference,
     }
+    .into()
 }
 
 pub(crate) fn set_policy(version: u32, void_refund_percent: u32, void_window_ms: i64) -> Command {
-    Command::SetPolicy(
+    Action::SetPolicy(
         PolicyTerms::new(version, void_refund_percent, void_window_ms).expect("valid"),
     )
+    .into()
 }
 
 pub(crate) fn expire(limit: u32) -> Command {
-    Command::ExpireOrders { limit }
+    Action::ExpireOrders { limit }.into()
 }
 
 pub(crate) fn by(role: Role, name: &str, command: Command) -> Command {

@@ -8,7 +8,8 @@ use stampede_domain::limits::{
 };
 use stampede_domain::series::{SerialRange, SeriesTerms};
 use stampede_domain::{
-    Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah, Series,
+    Action, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal,
+    Rupiah, Series,
 };
 
 use crate::support::*;
@@ -44,8 +45,10 @@ pub(crate) fn play(rows: Vec<Row>) -> MemoryLedger {
             "row {number}: {command:?}"
         );
         // `reservations` tests what an order remembers of such a void.
-        let is_early_void = matches!(command, Command::VoidOrder { .. })
-            && outcome == Outcome::Refused(Refusal::OrderNotIssued);
+        let is_early_void = matches!(
+            command.action,
+            Action::VoidOrder { paid_by: None, is_seller_fault: false, .. }
+        ) && outcome == Outcome::Refused(Refusal::OrderNotIssued);
         if replayed || (matches!(outcome, Outcome::Refused(_)) && !is_early_void) {
             let Ok(totals) = before.totals();
             let mut unchanged = before;
@@ -149,7 +152,7 @@ fn open_series_reports_first_differing_term_and_requires_one_key() {
         let first_number = stamp(first_number);
         let terms =
             SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
-        Command::OpenSeries(terms.expect("valid"))
+        Command::new(Action::OpenSeries(terms.expect("valid")))
     };
     let with = |first, capacity, face_value, window, key| {
         of("A24", first, capacity, face_value, window, key)
@@ -386,12 +389,17 @@ fn expire_orders_respects_limit() {
     execute(&mut ledger, 1, 0, &open("A24", 0, 10_000));
     let orders = EXPIRE_ORDERS_MAX + 1;
     for number in 0..orders {
-        let Command::PlaceOrder { account, series, quantity, .. } = place(0, "ani", "A24", 1)
+        let Action::PlaceOrder { account, series, quantity, .. } = place(0, "ani", "A24", 1).action
         else {
             unreachable!("placed")
         };
         let order = stampede_domain::OrderId::from_bytes(u128::from(number).to_be_bytes());
-        execute(&mut ledger, 2, 0, &Command::PlaceOrder { order, account, series, quantity });
+        execute(
+            &mut ledger,
+            2,
+            0,
+            &Command::new(Action::PlaceOrder { order, account, series, quantity }),
+        );
     }
     let expired = |count| Outcome::OrdersExpired { count };
     assert_eq!(

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use stampede_consensus::{Consistency, ReadError, RetryReason, Safeguard, SubmitError, limits};
-use stampede_domain::{Command, OrderId};
+use stampede_domain::{Action, Command, OrderId};
 use stampede_testkit::runtime::{SimRuntime, run_seeded};
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SPARE, SimNode};
@@ -83,7 +83,7 @@ pub fn purges_early(swarm: &mut Swarm) {
 
 /// A command that goes through the log and changes no order, because its order does not exist.
 pub fn no_op() -> Command {
-    Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }
+    Action::CancelOrder { order: OrderId::from_bytes([0; 16]) }.into()
 }
 
 /// Whether a command submitted at this node is committed and applied.

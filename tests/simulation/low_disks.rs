@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use stampede_consensus::{RetryReason, SubmitError, limits};
 use stampede_domain::{
-    AccountId, Command, Gateway, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome,
-    Quantity, Rupiah, SeriesCode,
+    AccountId, Action, Command, Gateway, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome,
+    PaymentReport, Quantity, Rupiah, SeriesCode,
 };
 
 use crate::cluster::{Cluster, NODES};
@@ -23,13 +23,14 @@ fn order(id: u32) -> OrderId {
 fn place(id: u32) -> Command {
     let account = AccountId::new("portal-1").unwrap();
     let series = SeriesCode::new("A24").unwrap();
-    Command::PlaceOrder { order: order(id), account, series, quantity: Quantity::new(1).unwrap() }
+    Action::PlaceOrder { order: order(id), account, series, quantity: Quantity::new(1).unwrap() }
+        .into()
 }
 
 fn pay(id: u32) -> Command {
     let payment_id = PaymentId::new(&format!("p{id}")).unwrap();
     let payment = PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id };
-    Command::RecordPayment { payment, order: order(id), amount: Rupiah::payment(10_000).unwrap() }
+    PaymentReport::new(payment, order(id), Rupiah::payment(10_000).unwrap()).into()
 }
 
 /// The outcome of the last of `commands`, or the reason why they were rejected.
@@ -89,7 +90,7 @@ fn majority_of_low_disks_rejects_new_orders_but_accepts_payments() {
                     !accepts_orders(&cluster, node_id, id).await,
                     "seed {seed}: node {node_id}, low {low:?}"
                 );
-                let batch = vec![Command::CancelOrder { order: order(id) }, place(id)];
+                let batch = vec![Command::new(Action::CancelOrder { order: order(id) }), place(id)];
                 assert_eq!(
                     submit(&cluster, node_id, batch).await,
                     Err(RetryReason::DiskLow),

@@ -13,13 +13,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede_domain::invariants::Tables as _;
 use stampede_domain::series::{SeriesState, StateChange};
-use stampede_domain::stamping::Seals;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::stamping::{Seals, StampSource};
 use stampede_domain::{
-    AccountId, Command, Correction, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId,
-    OrderState, Outcome, Payment, PaymentName, PaymentOutcome, Place, Policy, Refund, Reply,
-    SerialRange, Series, SeriesCode, SettlementReference, StampNumber, Stamping, Undone,
+    AccountId, Action, Command, Correction, DocumentDigest, LedgerView, MemoryLedger, Order,
+    OrderId, OrderState, Outcome, Payment, PaymentName, PaymentOutcome, PaymentReport, Place,
+    Policy, Refund, Reply, SerialRange, Series, SeriesCode, SettlementReference, StampNumber,
+    Stamping, Undone,
 };
 
 use crate::world::World;
@@ -60,45 +60,44 @@ impl Id {
     /// Returns `None` for a command that clients do not send, and for a change of a series' state,
     /// whose repeat is refused once a later change has replaced it.
     fn of(command: &Command) -> Option<Self> {
-        match command {
-            Command::Attributed(_) => Self::of(command.action()),
-            Command::OpenSeries(terms) => Some(Self::Series(terms.code())),
-            Command::PlaceOrder { order, .. } => Some(Self::Order(*order)),
-            Command::RecordPayment { payment, .. }
-            | Command::RecordDetailedPayment { payment, .. } => {
-                Some(Self::Payment(payment.clone()))
-            }
-            Command::ReversePayment { payment, reference, .. } => {
+        match &command.action {
+            Action::OpenSeries(terms) => Some(Self::Series(terms.code())),
+            Action::PlaceOrder { order, .. } => Some(Self::Order(*order)),
+            Action::RecordPayment(report) => Some(Self::Payment(report.name.clone())),
+            Action::ReversePayment { payment, reference, .. } => {
                 Some(Self::Reverse(payment.clone(), reference.clone()))
             }
-            Command::CorrectEntry { entry, .. } => Some(Self::Correct(*entry)),
-            Command::VoidForSellerFault { order } => Some(Self::SellerVoid(*order)),
-            Command::CancelOrder { order } => Some(Self::Cancel(*order)),
-            Command::VoidOrder { order } => Some(Self::Void(*order)),
-            Command::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
-            Command::StampFromAccount { account, document } => {
-                Some(Self::AccountStamp(account.clone(), *document))
+            Action::CorrectEntry { entry, .. } => Some(Self::Correct(*entry)),
+            Action::VoidOrder { order, is_seller_fault: true, .. } => {
+                Some(Self::SellerVoid(*order))
             }
-            Command::Document(command) => Some(match &**command {
-                DocumentCommand::Stamp { reference, .. } => Self::Reference(reference.to_string()),
-                DocumentCommand::RecordSeal(sealed) => {
-                    Self::Seal(sealed.series, sealed.number, sealed.file)
-                }
-            }),
-            Command::SettleRefund { payment, .. } => Some(Self::Settle(payment.clone())),
-            Command::SetPolicy(terms) => Some(Self::Policy(terms.version())),
-            Command::ExpireOrders { .. }
-            | Command::HoldOrders { .. }
-            | Command::VoidPaidOrder { .. }
-            | Command::Drill(_)
-            | Command::Recovery(_)
-            | Command::Portal(_)
-            | Command::Refund(_)
-            | Command::AllowEntry { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::SetSeriesState(_)
-            | Command::RotateSerialKey { .. } => None,
+            Action::CancelOrder { order } => Some(Self::Cancel(*order)),
+            Action::VoidOrder { order, is_seller_fault: false, .. } => Some(Self::Void(*order)),
+            Action::StampDocument { source, document, reference } => {
+                Some(match (source, reference) {
+                    (_, Some(reference)) => Self::Reference(reference.to_string()),
+                    (StampSource::Order(order), None) => Self::Stamp(*order, *document),
+                    (StampSource::Account(account), None) => {
+                        Self::AccountStamp(account.clone(), *document)
+                    }
+                })
+            }
+            Action::RecordSeal(sealed) => {
+                Some(Self::Seal(sealed.series, sealed.number, sealed.file))
+            }
+            Action::SettleRefund { payment, .. } => Some(Self::Settle(payment.clone())),
+            Action::SetPolicy(terms) => Some(Self::Policy(terms.version())),
+            Action::ExpireOrders { .. }
+            | Action::HoldOrders { .. }
+            | Action::SetRefundPolicy(_)
+            | Action::Recovery(_)
+            | Action::Portal(_)
+            | Action::Refund(_)
+            | Action::AllowEntry { .. }
+            | Action::RecordRestore { .. }
+            | Action::SkipSerials { .. }
+            | Action::SetSeriesState(_)
+            | Action::RotateSerialKey { .. } => None,
         }
     }
 }
@@ -167,7 +166,7 @@ impl Oracle {
 
     /// Records the result of a call.
     pub fn answered(&self, floor: LowerBound, command: &Command, answer: &Answer) {
-        if let (Command::SetSeriesState(change), Answer::Replied(reply)) = (command, answer)
+        if let (Action::SetSeriesState(change), Answer::Replied(reply)) = (&command.action, answer)
             && reply.outcome == Outcome::SeriesStateSet
         {
             self.lock().series_states.insert(reply.place, *change);
@@ -193,8 +192,7 @@ impl Oracle {
                 }
                 state.latest = latest.max(Some(reply.place));
                 if let Outcome::PaymentRecorded(PaymentOutcome::Applied(range)) = &reply.outcome
-                    && let Command::RecordPayment { order, .. }
-                    | Command::RecordDetailedPayment { order, .. } = command
+                    && let Action::RecordPayment(PaymentReport { order, .. }) = &command.action
                 {
                     state.issued.insert(*order, reply.place);
                     found.extend(state.sighted(*order, *range));
@@ -215,13 +213,21 @@ impl Oracle {
                     state.attempts.insert(Id::Corrected(correction.entry), attempts);
                 }
                 if let (
-                    Command::StampDocument { order, document },
+                    Action::StampDocument {
+                        source: StampSource::Order(order),
+                        document,
+                        reference: None,
+                    },
                     Outcome::DocumentStamped { series, number },
                 )
                 | (
-                    Command::StampFromAccount { document, .. },
+                    Action::StampDocument {
+                        source: StampSource::Account(_),
+                        document,
+                        reference: None,
+                    },
                     Outcome::StampedFromAccount { order, series, number },
-                ) = (command, &reply.outcome)
+                ) = (&command.action, &reply.outcome)
                 {
                     found.extend(state.stamped(*order, *series, *number, *document));
                 }
@@ -525,7 +531,7 @@ impl State {
         for refund in ledger.all::<Refund>() {
             let Some(settled) = &refund.settled else { continue };
             let is_body = |command: &Command| {
-                matches!(command, Command::SettleRefund { amount, reference, .. }
+                matches!(&command.action, Action::SettleRefund { amount, reference, .. }
                 if (*amount, reference) == (refund.amount, &settled.reference))
             };
             let is_by_reversal =
@@ -548,7 +554,7 @@ impl State {
             }
         }
         for policy in ledger.all::<Policy>() {
-            let is_body = |command: &Command| matches!(command, Command::SetPolicy(terms) if *terms == policy.terms);
+            let is_body = |command: &Command| matches!(&command.action, Action::SetPolicy(terms) if *terms == policy.terms);
             if !self.could_be(&Id::Policy(policy.terms.version()), is_body) {
                 found.push(phantom("PhantomPolicy", node_id, "set", policy));
             }
@@ -569,18 +575,20 @@ impl State {
 }
 
 fn is_body_of_order(command: &Command, record: &Order) -> bool {
-    matches!(command, Command::PlaceOrder { order, account, series, quantity }
+    matches!(&command.action, Action::PlaceOrder { order, account, series, quantity }
         if (order, account, series, quantity) == (&record.id, &record.account, &record.series, &record.quantity))
 }
 
 fn is_body_of_payment(command: &Command, record: &Payment) -> bool {
-    matches!(command, Command::RecordPayment { payment, order, amount } | Command::RecordDetailedPayment { payment, order, amount, .. }
-        if (payment, order, amount) == (&record.name, &record.order, &record.amount))
+    matches!(&command.action, Action::RecordPayment(PaymentReport { name, order, amount, .. })
+        if (name, order, amount) == (&record.name, &record.order, &record.amount))
 }
 
 fn is_body_of_stamping(command: &Command, ledger: &MemoryLedger, record: &Stamping) -> bool {
-    let Command::Document(command) = command else { return false };
-    let DocumentCommand::Stamp { source, document, reference } = &**command else { return false };
+    let Action::StampDocument { source, document, reference: Some(reference) } = &command.action
+    else {
+        return false;
+    };
     let is_its_source = match source {
         StampSource::Order(order) => *order == record.order,
         StampSource::Account(account) => {
@@ -611,77 +619,74 @@ fn is_kept(
     place: Place,
     outcome: &Outcome,
 ) -> Result<(), String> {
-    let Ok(kept) = match command {
-        Command::ReversePayment { payment, .. } if ledger.peek::<Correction>(&place).is_some() => {
+    assert_eq!((command.caller, command.drill), (None, None), "clients are anonymous and real");
+    let Ok(kept) = match &command.action {
+        Action::ReversePayment { payment, .. } if ledger.peek::<Correction>(&place).is_some() => {
             Ok(is_second_transfer(ledger, payment, place))
         }
         _ if ledger.peek::<Correction>(&place).is_some() => Ok(true),
-        Command::CorrectEntry { entry, .. } => {
+        Action::CorrectEntry { entry, .. } => {
             Ok(matches!(outcome, Outcome::EntryCorrected(reported) if ledger.peek::<Correction>(entry) == Some(reported) && reported.place == place))
         }
-        Command::ReversePayment { payment, .. } => Ok(ledger.peek::<Payment>(payment).is_some_and(|payment| {
+        Action::ReversePayment { payment, .. } => Ok(ledger.peek::<Payment>(payment).is_some_and(|payment| {
             matches!(outcome, Outcome::PaymentReversed(reported) if payment.reversals.contains(&reported.reversal) && reported.reversal.place == place)
         })),
-        Command::OpenSeries(terms) => {
+        Action::OpenSeries(terms) => {
             ledger.get::<Series>(&terms.code()).map(|series| series.is_some_and(|series| series.opened == place))
         }
-        Command::PlaceOrder { order, .. } => ledger
+        Action::PlaceOrder { order, .. } => ledger
             .get::<Order>(order)
             .map(|order| order.is_some_and(|order| order.placed == place && is_body_of_order(command, &order))),
-        Command::RecordPayment { payment, .. } | Command::RecordDetailedPayment { payment, .. } => ledger.get::<Payment>(payment).map(|payment| {
+        Action::RecordPayment(report) => ledger.get::<Payment>(&report.name).map(|payment| {
             payment.is_some_and(|payment| {
                 payment.recorded == place
                     && is_body_of_payment(command, &payment)
                     && *outcome == Outcome::PaymentRecorded(payment.outcome.clone())
             })
         }),
-        Command::CancelOrder { order } => ledger.get::<Order>(order).map(|order| {
+        Action::CancelOrder { order } => ledger.get::<Order>(order).map(|order| {
             order.is_some_and(|order| matches!(order.state, OrderState::Cancelled { place: at, .. } if at == place))
         }),
-        Command::VoidOrder { order } | Command::VoidForSellerFault { order } => Ok(ledger.peek::<Order>(order).is_some_and(|order| {
+        Action::VoidOrder { order, .. } => Ok(ledger.peek::<Order>(order).is_some_and(|order| {
             let OrderState::Voided { issue, place: at, .. } = &order.state else { return false };
             let refund = ledger.peek::<Refund>(&issue.paid_by).map(Refund::total).unwrap_or_default();
             *at == place && *outcome == Outcome::OrderVoided { refund }
         })),
-        Command::StampDocument { order, document } => ledger.get::<Stamping>(&(*order, *document)).map(|stamping| {
+        Action::StampDocument { source: StampSource::Order(order), document, reference: None } => ledger.get::<Stamping>(&(*order, *document)).map(|stamping| {
             stamping.is_some_and(|stamping| {
                 let reported = Outcome::DocumentStamped { series: stamping.series, number: stamping.number };
                 stamping.place == place && reported == *outcome
             })
         }),
-        Command::StampFromAccount { account, document } => {
+        Action::StampDocument { source: StampSource::Account(account), document, reference: None } => {
             let is_own = |order| ledger.peek::<Order>(&order).is_some_and(|order| order.account == *account);
             let first = ledger.all::<Stamping>().filter(|it| it.document == *document && is_own(it.order)).min_by_key(|it| it.place);
             Ok(first.is_some_and(|it| {
                 it.place == place && *outcome == Outcome::StampedFromAccount { order: it.order, series: it.series, number: it.number }
             }))
         }
-        Command::Document(request) => Ok(match &**request {
-            DocumentCommand::RecordSeal(sealed) => has_seal(ledger, sealed, place, outcome),
-            DocumentCommand::Stamp { .. } => ledger.all::<Stamping>().any(|it @ &Stamping { order, series, number, .. }| {
-                let reports = [Outcome::DocumentStamped { series, number }, Outcome::StampedFromAccount { order, series, number }];
-                it.place == place && reports.contains(outcome) && is_body_of_stamping(command, ledger, it)
-            }),
-        }),
-        Command::SettleRefund { payment, amount, reference } => Ok(ledger.peek::<Refund>(payment).is_some_and(|refund| {
+        Action::StampDocument { reference: Some(_), .. } => Ok(ledger.all::<Stamping>().any(|it @ &Stamping { order, series, number, .. }| {
+            let reports = [Outcome::DocumentStamped { series, number }, Outcome::StampedFromAccount { order, series, number }];
+            it.place == place && reports.contains(outcome) && is_body_of_stamping(command, ledger, it)
+        })),
+        Action::RecordSeal(sealed) => Ok(has_seal(ledger, sealed, place, outcome)),
+        Action::SettleRefund { payment, amount, reference } => Ok(ledger.peek::<Refund>(payment).is_some_and(|refund| {
             let settled = refund.settled.as_ref().map(|settled| (settled.place, &settled.reference));
             refund.amount == *amount && settled == Some((place, reference))
         })),
-        Command::SetPolicy(terms) => ledger
+        Action::SetPolicy(terms) => ledger
             .get::<Policy>(&terms.version())
             .map(|policy| policy.is_some_and(|policy| policy.terms == *terms && policy.set == place)),
-        Command::VoidPaidOrder { .. } => unreachable!("the simulation's voids name no payment"),
-        Command::ExpireOrders { .. }
-        | Command::HoldOrders { .. }
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::RotateSerialKey { .. } => Ok(true),
-        Command::Attributed(_) | Command::Drill(_) => unreachable!("the simulation's clients are anonymous and real"),
-        Command::Recovery(_) => unreachable!("the simulation has no backup target"),
-        Command::Refund(_) => unreachable!("the simulation has no gateway"),
-        Command::AllowEntry { .. } => unreachable!("the simulation allows no corrected entry"),
-        Command::SetSeriesState(_) => unreachable!("`wrong_series_states` checks these"),
-        Command::Portal(_) => unreachable!("the simulation configures no portal"),
+        Action::ExpireOrders { .. }
+        | Action::HoldOrders { .. }
+        | Action::RecordRestore { .. }
+        | Action::SkipSerials { .. }
+        | Action::RotateSerialKey { .. } => Ok(true),
+        Action::Recovery(_) => unreachable!("the simulation has no backup target"),
+        Action::Refund(_) | Action::SetRefundPolicy(_) => unreachable!("the simulation has no gateway"),
+        Action::AllowEntry { .. } => unreachable!("the simulation allows no corrected entry"),
+        Action::SetSeriesState(_) => unreachable!("`wrong_series_states` checks these"),
+        Action::Portal(_) => unreachable!("the simulation configures no portal"),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }
 }
@@ -718,12 +723,13 @@ mod tests {
 
     fn place(quantity: u32) -> Command {
         let account = AccountId::new("portal-1").expect("plain");
-        Command::PlaceOrder {
+        Action::PlaceOrder {
             order: ORDER,
             account,
             series: series(),
             quantity: Quantity::new(quantity).expect("in range"),
         }
+        .into()
     }
 
     fn payment_name(payment_id: &str) -> PaymentName {
@@ -735,7 +741,7 @@ mod tests {
 
     fn pay(order: OrderId) -> Command {
         let payment = payment_name(&format!("p-{order}"));
-        Command::RecordPayment { payment, order, amount: Rupiah::from_idr(10_000) }
+        PaymentReport::new(payment, order, Rupiah::from_idr(10_000)).into()
     }
 
     fn reply(log_index: u64, outcome: Outcome) -> Answer {
@@ -833,9 +839,12 @@ mod tests {
 
     #[test]
     fn stamp_used_on_two_documents_is_detected() {
-        let stamp = |document| Command::StampDocument {
-            order: ORDER,
-            document: DocumentDigest::from_bytes([document; 32]),
+        let stamp = |document| {
+            Command::new(Action::StampDocument {
+                source: StampSource::Order(ORDER),
+                document: DocumentDigest::from_bytes([document; 32]),
+                reference: None,
+            })
         };
         let stamped = |log_index| {
             let number = StampNumber::new(1).expect("in range");
@@ -866,11 +875,13 @@ mod tests {
             }),
             Change::Seals(Seals { series, number, files: vec![Seal { file, place: sealed, at }] }),
         ]);
-        let stamp =
-            DocumentCommand::Stamp { source: StampSource::Order(ORDER), document, reference }
-                .into();
-        let seal =
-            DocumentCommand::RecordSeal(SealedFile { series, number, document, file }).into();
+        let stamp = Action::StampDocument {
+            source: StampSource::Order(ORDER),
+            document,
+            reference: Some(reference),
+        }
+        .into();
+        let seal = Action::RecordSeal(SealedFile { series, number, document, file }).into();
         let acknowledged = |ledger: &MemoryLedger| {
             violations(|oracle| {
                 tell(oracle, &stamp, &reply(5, Outcome::DocumentStamped { series, number }));

@@ -2,7 +2,9 @@
 
 use std::ops::ControlFlow;
 
-use stampede_domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
+use stampede_domain::{
+    Action, Change, Command, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
+};
 use stampede_storage::{CommittedEntry, LedgerStore, RocksLedger};
 
 use crate::support::{
@@ -98,7 +100,7 @@ async fn only_drills_with_overdue_orders_are_named_for_expiry() {
     assert_eq!(ledger.drills_with_expired(LedgerTime(1_000_000)).await.unwrap(), []);
     assert_eq!(ledger.drills_with_expired(LedgerTime(9_000_000)).await.unwrap(), [last]);
     assert!(!ledger.has_expired(LedgerTime(99_000_000)).await.unwrap());
-    let expire = stampede_domain::Command::ExpireOrders { limit: 9 }.in_drill(Some(last));
+    let expire = Command::new(Action::ExpireOrders { limit: 9 }).in_drill(Some(last));
     ledger.apply(vec![entry(7, 9_000_000, vec![expire])]).await.unwrap();
     assert_eq!(ledger.drills_with_expired(LedgerTime(99_000_000)).await.unwrap(), [first]);
 }

@@ -16,9 +16,10 @@ use stampede_domain::cluster::{
     AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
 };
 use stampede_domain::{
-    AccountId, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts,
-    PaymentOutcome, Place, Policy, PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply,
-    Rupiah, SerialRange, Series, Settlement, SettlementReference, StampNumber, Stamping, Totals,
+    AccountId, Action, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment,
+    PaymentCounts, PaymentOutcome, Place, Policy, PolicyTerms, Quantity, Refund, RefundReason,
+    Refusal, Reply, Rupiah, SerialRange, Series, Settlement, SettlementReference, StampNumber,
+    Stamping, Totals,
 };
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede_storage::codec::Encoding;
@@ -33,8 +34,8 @@ use self::level_one::{
     raise_level, raised_meta, restore, restored_totals, rotated_totals, rotation, series_with_gap,
 };
 use crate::support::{
-    document, encode_entry, open_series, order_id, payment_name, place_order, position,
-    record_payment, series_code, set_policy, settle_refund, stamp_document,
+    cancel_order, document, encode_entry, open_series, order_id, payment_name, place_order,
+    position, record_payment, series_code, set_policy, settle_refund, stamp_document, void_order,
 };
 
 fn place(log_index: u64) -> Place {
@@ -272,14 +273,14 @@ fn cluster_outcomes() -> Vec<ClusterOutcome> {
 }
 
 fn batch() -> CommandBatch {
-    let cancel = Command::CancelOrder { order: order_id(1) };
-    let void = Command::VoidOrder { order: order_id(1) };
+    let cancel = cancel_order(1);
+    let void = void_order(1);
     let commands = vec![
         open_series(1),
         place_order(1),
         record_payment(5, 1, 20_000),
         cancel,
-        Command::ExpireOrders { limit: 9 },
+        Command::new(Action::ExpireOrders { limit: 9 }),
         void,
         stamp_document(1, 7),
         settle_refund(5, 20_000),

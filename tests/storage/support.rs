@@ -8,11 +8,12 @@ use bytes::Bytes;
 use prost::Message as _;
 use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Change, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway,
-    LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId, PaymentName, Place,
-    PolicyTerms, Quantity, Refund, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference,
-    StampNumber,
+    AccountId, Action, Change, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway,
+    LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId, PaymentName, PaymentReport,
+    Place, PolicyTerms, Quantity, Refund, RefundReason, Reply, Rupiah, SeriesCode,
+    SettlementReference, StampNumber,
 };
 use stampede_storage::{
     CommandBatch, CommittedEntry, DataDir, DueTotal, EntryBody, LedgerMeta, LedgerStore,
@@ -79,48 +80,60 @@ pub(crate) fn open_series(number: u64) -> Command {
 pub(crate) fn open_series_with(number: u64, first_number: u64, capacity: u64) -> Command {
     let first = StampNumber::new(first_number).unwrap();
     let terms = SeriesTerms::new(series_code(number), first, capacity, 10_000, 3_000, [7; 8]);
-    Command::OpenSeries(terms.unwrap())
+    Action::OpenSeries(terms.unwrap()).into()
 }
 
 pub(crate) fn place_order(order: u64) -> Command {
-    Command::PlaceOrder {
+    Action::PlaceOrder {
         order: order_id(order),
         account: AccountId::new("portal-1").unwrap(),
         series: series_code(order % 2),
         quantity: Quantity::new(quantity_of(order)).unwrap(),
     }
+    .into()
 }
 
 pub(crate) fn record_payment(payment: u64, order: u64, amount_idr: u64) -> Command {
-    Command::RecordPayment {
-        payment: payment_name(payment),
-        order: order_id(order),
-        amount: Rupiah::from_idr(amount_idr),
-    }
+    PaymentReport::new(payment_name(payment), order_id(order), Rupiah::from_idr(amount_idr)).into()
 }
 
 pub(crate) fn document(number: u64) -> DocumentDigest {
     DocumentDigest::from_bytes([u8::try_from(number).unwrap(); 32])
 }
 
+pub(crate) fn cancel_order(order: u64) -> Command {
+    Action::CancelOrder { order: order_id(order) }.into()
+}
+
+pub(crate) fn void_order(order: u64) -> Command {
+    Action::VoidOrder { order: order_id(order), paid_by: None, is_seller_fault: false }.into()
+}
+
 pub(crate) fn stamp_document(order: u64, number: u64) -> Command {
-    Command::StampDocument { order: order_id(order), document: document(number) }
+    Action::StampDocument {
+        source: StampSource::Order(order_id(order)),
+        document: document(number),
+        reference: None,
+    }
+    .into()
 }
 
 pub(crate) fn settle_refund(payment: u64, amount_idr: u64) -> Command {
-    Command::SettleRefund {
+    Action::SettleRefund {
         payment: payment_name(payment),
         amount: Rupiah::from_idr(amount_idr),
         reference: reference("transfer-1"),
     }
+    .into()
 }
 
 pub(crate) fn correct_entry(payment: PaymentName, entry: Place) -> Command {
-    Command::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
+    Action::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
+        .into()
 }
 
 pub(crate) fn set_policy(version: u32) -> Command {
-    Command::SetPolicy(PolicyTerms::new(version, 50, 60_000).unwrap())
+    Action::SetPolicy(PolicyTerms::new(version, 50, 60_000).unwrap()).into()
 }
 
 pub(crate) fn entry(index: u64, proposed_at_ms: u64, commands: Vec<Command>) -> CommittedEntry {
@@ -179,14 +192,14 @@ pub(crate) fn random_command(dice: &mut Dice) -> Command {
             order,
             if dice.below(8) == 0 { right + 1 } else { right },
         ),
-        8 => Command::CancelOrder { order: order_id(order) },
-        9 => Command::VoidOrder { order: order_id(order) },
+        8 => cancel_order(order),
+        9 => void_order(order),
         10..12 => stamp_document(order, dice.below(9)),
         12 => {
             settle_refund(dice.below(160), if dice.below(3) == 0 { right / 4 * 3 } else { right })
         }
         13 => set_policy(u32::try_from(1 + dice.below(3)).unwrap()),
-        _ => Command::ExpireOrders { limit: 5 },
+        _ => Command::new(Action::ExpireOrders { limit: 5 }),
     }
 }
 

@@ -35,8 +35,9 @@ const EXHAUSTIVE: [&str; 12] = [
     "src/api/events",
 ];
 
-/// The nested commands whose names do not end in `Command`.
-const OTHER_ENUMS: [&str; 4] = ["AccessChange", "EndpointChange", "LifeCycleChange", "RefundStep"];
+/// The actions, and the nested commands whose names do not end in `Command`.
+const OTHER_ENUMS: [&str; 5] =
+    ["Action", "AccessChange", "EndpointChange", "LifeCycleChange", "RefundStep"];
 
 /// The names of an enum and of one of its variants.
 type Variant = (String, String);
@@ -220,18 +221,18 @@ fn every_exhaustive_path_has_source_files() {
 fn catch_all_is_found_in_every_form() {
     let guarded = guarded_variants();
     for (code, count) in [
-        ("match c { Command::Drill(_) => 1, _ => 0 }", 1),
-        ("match c { Self::Drill(_) => 1, other => 0 }", 1),
+        ("match c { Action::Refund(_) => 1, _ => 0 }", 1),
+        ("match c { Self::Refund(_) => 1, other => 0 }", 1),
         ("match c { (1, domain::Outcome::PolicySet) => 1, (_, _) => 0 }", 1),
         ("match c { Some(ClusterCommand::RaiseLevel { .. }) => 1, _ => 0 }", 1),
         ("match c { Of(_, RefundStep::Retry) => 1, Of(..) => 0 }", 1),
-        ("matches!(c, Command::Drill(_) | Command::Portal(_))", 1),
-        ("matches!(c, Command::Drill(_) if is_late)", 0),
-        ("match c { _ if is_late => 1, Command::PlaceOrder { .. } => 0 }", 0),
+        ("matches!(c, Action::Refund(_) | Action::Portal(_))", 1),
+        ("matches!(c, Action::Refund(_) if is_late)", 0),
+        ("match c { _ if is_late => 1, Action::PlaceOrder { .. } => 0 }", 0),
         ("match c { (_, Some(Outcome::PolicySet)) => 1, (_, None) => 0 }", 0),
         ("match c { Role::Admin => 1, _ => 0 }", 0),
     ] {
-        let text = format!("impl Command {{ fn f() {{ {code} }} }}");
+        let text = format!("impl Action {{ fn f() {{ {code} }} }}");
         assert_eq!(lines_with_catch_alls(&text, &guarded).len(), count, "{code}");
     }
 }

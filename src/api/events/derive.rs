@@ -14,12 +14,12 @@ use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::payment::{Correction, Payment};
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
-use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::command::{RefundOutcome, RefundStep};
 use stampede_domain::refund::obstacle::Remedy;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
-    AccountId, Command, DrillId, LedgerTime, LedgerView as _, Order, OrderId, Outcome, PaymentId,
-    PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah, Undone,
+    AccountId, Action, DrillId, LedgerTime, LedgerView as _, Order, OrderId, Outcome,
+    PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah, Undone,
 };
 use stampede_proto::v1;
 use stampede_storage::audit::{AuditHash, AuditRecord, AuditedCommand};
@@ -120,8 +120,7 @@ pub(super) fn events_in_record(
     let mut events = Vec::new();
     for (offset, audited) in (0..).zip(record.body.commands()) {
         let place = Place { log_index: record.position.index, offset };
-        let (ledger, _) = audited.command.in_ledger();
-        if ledger == drill && !audited.reply.replayed {
+        if audited.command.drill == drill && !audited.reply.replayed {
             for (sequence, fact) in (1..).zip(facts(view, audited, place, record.ledger_time)?) {
                 events.push(event(view, fact, hash, place, sequence, record.ledger_time)?);
             }
@@ -139,25 +138,25 @@ fn facts(
     place: Place,
     now: LedgerTime,
 ) -> Result<Vec<Fact>, StorageError> {
-    let (_, command) = audited.command.in_ledger();
+    let command = &audited.command.action;
     Ok(match &audited.reply.outcome {
         Outcome::PaymentRecorded(outcome) => {
-            let Some((payment, order, amount, _)) = command.as_payment() else {
+            let Action::RecordPayment(report) = command else {
                 return Ok(Vec::new());
             };
-            vec![Fact::payment(order, payment, amount, outcome)]
+            vec![Fact::payment(report.order, &report.name, report.amount, outcome)]
         }
         Outcome::OrdersExpired { .. } => {
             audited.expired.iter().map(|order| Fact::about(ORDER_EXPIRED, *order)).collect()
         }
         Outcome::OrderVoided { refund } => {
-            command.as_void().map(|order| Fact::voided(order, *refund)).unwrap_or_default()
+            command.describe().order.map(|order| Fact::voided(order, *refund)).unwrap_or_default()
         }
         outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
             LostStamping::made_by(command, outcome, now).map(Fact::stamped).into_iter().collect()
         }
         Outcome::OrderCancelled => {
-            let Command::CancelOrder { order } = command else { return Ok(Vec::new()) };
+            let Action::CancelOrder { order } = command else { return Ok(Vec::new()) };
             vec![Fact::about(ORDER_CANCELLED, *order)]
         }
         Outcome::RefundSettled => settled(view, command, place)?.into_iter().collect(),
@@ -180,7 +179,7 @@ fn facts(
             RefundOutcome::Done => refund_step(view, command, place)?.into_iter().collect(),
         },
         Outcome::Recovery(outcome) => {
-            let Command::Recovery(command) = command else { return Ok(Vec::new()) };
+            let Action::Recovery(command) = command else { return Ok(Vec::new()) };
             recovered(command, outcome)
         }
         Outcome::RestoreRecorded => vec![Fact::new(LEDGER_RESTORED)],
@@ -238,23 +237,19 @@ fn corrected(correction: &Correction) -> Option<Fact> {
 /// Returns the event of a refund command that moved no money.
 fn refund_step(
     view: &RocksView,
-    command: &Command,
+    command: &Action,
     place: Place,
 ) -> Result<Option<Fact>, StorageError> {
-    let Command::Refund(command) = command else { return Ok(None) };
-    match &**command {
-        RefundCommand::SetPolicy(policy) => {
-            let allows_links = policy.payout_links && !policy.is_dry_run;
-            Ok(allows_links.then(|| Fact::new(REFUNDS_RELEASED)))
-        }
-        RefundCommand::Of(name, step) | RefundCommand::AsOf(_, name, step) => {
-            if !may_need_destination(step) {
-                return Ok(None);
-            }
-            let present = payment_ids::find(view, name)?;
-            about_payment(view, REFUND_UPDATED, name, present, place).map(Some)
-        }
+    if let Action::SetRefundPolicy(policy) = command {
+        let allows_links = policy.payout_links && !policy.is_dry_run;
+        return Ok(allows_links.then(|| Fact::new(REFUNDS_RELEASED)));
     }
+    let Action::Refund(command) = command else { return Ok(None) };
+    if !may_need_destination(&command.step) {
+        return Ok(None);
+    }
+    let present = payment_ids::find(view, &command.payment)?;
+    about_payment(view, REFUND_UPDATED, &command.payment, present, place).map(Some)
 }
 
 /// Whether this step can leave a refund waiting for its portal to supply a destination.
@@ -307,13 +302,9 @@ fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> 
     }
 }
 
-fn settled(
-    view: &RocksView,
-    command: &Command,
-    place: Place,
-) -> Result<Option<Fact>, StorageError> {
+fn settled(view: &RocksView, command: &Action, place: Place) -> Result<Option<Fact>, StorageError> {
     let Some((name, amount, _)) = command.as_settlement() else { return Ok(None) };
-    let takes_aliases = !matches!(command, Command::SettleRefund { .. });
+    let takes_aliases = !matches!(command, Action::SettleRefund { .. });
     let present =
         if takes_aliases { payment_ids::find(view, name)? } else { view.get::<Payment>(name)? };
     let paid = about_payment(view, REFUND_PAID, name, present, place)?;
@@ -379,17 +370,13 @@ fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, Storage
     {
         return further_ids(view, first.entry);
     }
-    let (_, command) = audited.command.in_ledger();
+    let command = &audited.command.action;
     let details = match command.describe().effect {
-        Effect::Payment { details, .. } => details,
+        Effect::Payment(report) => Some(&report.details),
         Effect::RestoredSale(sale) => Some(&sale.details),
         _ => None,
     };
-    Ok(details
-        .into_iter()
-        .flat_map(|details| details.exclusive_id.iter().chain(&details.other_ids))
-        .cloned()
-        .collect())
+    Ok(details.into_iter().flat_map(PaymentDetails::further_ids).cloned().collect())
 }
 
 fn event(

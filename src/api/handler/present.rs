@@ -40,7 +40,7 @@ struct Subject {
 
 impl Subject {
     fn from_executed((command, receipt, outcome): Executed<'_>) -> Self {
-        let Description { effect, order, payment, stamp, .. } = command.action().describe();
+        let Description { effect, order, payment, stamp, .. } = command.action.describe();
 
         if let Outcome::StampedFromAccount { order, series, number } = *outcome {
             return Self { order: Some(order), stamp: Some((series, number)), ..Self::default() };
@@ -54,11 +54,12 @@ impl Subject {
                 };
                 Self { order, stamp: Some((series, number)), ..Self::default() }
             }
-            Effect::Payment { details: None, .. } => Self { payment: names, ..Self::default() },
-            Effect::Payment { details: Some(details), .. } => {
-                for id in details.other_ids.iter().chain(&details.exclusive_id) {
-                    names.extend(payment.map(|payment| payment.with_id(id.clone())));
-                }
+            Effect::Payment(report) if report.details.is_empty() => {
+                Self { payment: names, ..Self::default() }
+            }
+            Effect::Payment(report) => {
+                names
+                    .extend(report.details.further_ids().map(|id| report.name.with_id(id.clone())));
                 Self { payment: names, recorded: receipt.position, ..Self::default() }
             }
             Effect::ReappliedPayment => Self::default(),

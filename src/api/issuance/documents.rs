@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use stampede_domain::serial_code::{self, SerialCode};
-use stampede_domain::stamping::{DocumentCommand, SealedFile};
-use stampede_domain::{Outcome, Role, SeriesCode, StampNumber, drill};
+use stampede_domain::stamping::SealedFile;
+use stampede_domain::{Action, Outcome, Role, SeriesCode, StampNumber, drill};
 use stampede_net::errors::Failure;
 use stampede_net::{Call, methods};
 use stampede_proto::v1;
@@ -112,7 +112,7 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         let (code, document, file) = documents::record_seal(&request)?;
         let (series, number) = self.genuine_serial(&code, call.budget).await?;
         let sealed = SealedFile { series, number, document, file };
-        let command = DocumentCommand::RecordSeal(sealed).into();
+        let command = Action::RecordSeal(sealed).into();
         let (receipt, outcome, present) = self.handler.execute_with_state(command, &call).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)).into());

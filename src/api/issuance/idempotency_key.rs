@@ -5,20 +5,21 @@
 //! turns the key into the stamping's reference. The ledger then refuses the same key with another
 //! digest, and still replays the result for a digest that it knows.
 
-use stampede_domain::Command;
-use stampede_domain::stamping::{DocumentCommand, DocumentRef};
+use stampede_domain::stamping::DocumentRef;
+use stampede_domain::{Action, Command};
 use stampede_net::errors::Failure;
 use tonic::metadata::MetadataMap;
 
 /// Sets the request's idempotency key as the reference of a stamping that has none. Other commands
 /// are returned unchanged.
-pub(super) fn attach(command: Command, metadata: &MetadataMap) -> Command {
+pub(super) fn attach(mut command: Command, metadata: &MetadataMap) -> Command {
     let key = metadata.get("idempotency-key").filter(|key| !key.is_empty());
-    let Some(key) = key else { return command };
-    let Some((source, document, None)) = command.as_stamp() else { return command };
-
-    let reference = DocumentRef::from_key(key.as_bytes());
-    DocumentCommand::Stamp { source, document, reference }.into()
+    if let (Some(key), Action::StampDocument { reference: reference @ None, .. }) =
+        (key, &mut command.action)
+    {
+        *reference = Some(DocumentRef::from_key(key.as_bytes()));
+    }
+    command
 }
 
 /// Rewords the refusal of a reference that [`attach`] made, because the caller never sent a

@@ -25,7 +25,7 @@ pub use outcomes::refund_reason;
 use outcomes::{BatchReport, Named, note_ids, note_reply};
 use records::{CommandRecords, Records};
 use stampede_domain::{
-    Command, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
+    Action, Command, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
 };
 use stampede_net::Call;
 use stampede_net::connection::request_log::LogIndex;
@@ -68,7 +68,8 @@ impl<N: LedgerNode> Issuance<N> {
         let (call, request) = Call::begin(request);
         let notes = note_ids(&call, &request);
         let command = validate(&request)?;
-        let lacks_reference = matches!(command.as_stamp(), Some((_, _, None)));
+        let lacks_reference =
+            matches!(command.action, Action::StampDocument { reference: None, .. });
 
         let Call { ref rights, deadline, .. } = call;
         let responded = async {

@@ -44,7 +44,7 @@ impl BrokenRule {
     pub(super) fn find(command: &Command, rights: &Rights) -> Option<Self> {
         let caller = rights.caller();
         let prefix = caller.as_ref().and_then(|caller| caller.accounts());
-        let description = command.action().describe();
+        let description = command.action.describe();
 
         if let Effect::Stamping { reference: Some(reference), .. } = description.effect
             && personal::follows_prefix(reference.as_str(), prefix)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use stampede_consensus::admission::places_order;
-use stampede_domain::{Command, Outcome, PaymentOutcome};
+use stampede_domain::{Action, Command, Outcome, PaymentOutcome};
 use stampede_net::Call;
 use stampede_net::connection::request_log::log_refusal;
 use stampede_net::errors::Failure;
@@ -140,7 +140,7 @@ impl BatchReport {
             self.subject.set_command(command);
         }
 
-        let payment = command.action().as_payment().map(|_| Step::Payment);
+        let payment = matches!(command.action, Action::RecordPayment(_)).then_some(Step::Payment);
         let step = if places_order(command) { Some(Step::Order) } else { payment };
         self.report(step, &self.subject, failure);
     }

@@ -3,7 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
-use stampede_domain::{AccountId, Command, LedgerView, Refusal};
+use stampede_domain::{AccountId, Action, Command, LedgerView, Refusal};
 use stampede_net::errors::Failure;
 use stampede_proto::v1;
 
@@ -19,7 +19,7 @@ pub(super) fn failure(
     records: CommandRecords<'_>,
 ) -> Failure {
     let failure = Failure::refused(refusal, Some(receipt));
-    let Command::PlaceOrder { quantity, .. } = command.action() else { return failure };
+    let Action::PlaceOrder { quantity, .. } = &command.action else { return failure };
     let Ok(Some(Records::Limit(limit, quota))) = records else {
         return failure.with_retry_delay(limits::RETRY_DELAY_QUOTA);
     };

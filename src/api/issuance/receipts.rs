@@ -7,8 +7,8 @@ use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand};
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
-    Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, Refusal,
-    Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping,
+    Action, Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment,
+    Refusal, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
@@ -73,9 +73,8 @@ impl StampRecords {
 /// Returns the sale that a payment made, from the command alone. The command does not name the
 /// account, so the sale's `account` is `None`.
 pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSale> {
-    let (payment, order, amount, details) = command.action().as_payment()?;
-    let details = details.cloned().unwrap_or_default();
-    Some(LostSale { order, account: None, serials, payment: payment.clone(), amount, details })
+    let Action::RecordPayment(report) = &command.action else { return None };
+    Some(LostSale::new(report.clone(), None, serials))
 }
 
 impl<N: LedgerNode> Issuance<N> {

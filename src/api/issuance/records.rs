@@ -10,7 +10,7 @@ use stampede_domain::portal::{PortalName, Quota};
 use stampede_domain::recovery::LostSale;
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, LedgerView, Order, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode,
+    AccountId, Action, LedgerView, Order, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode,
     StampNumber,
 };
 use stampede_net::errors::Failure;
@@ -109,22 +109,22 @@ impl<N: LedgerNode> Issuance<N> {
             return Some(Query::Stamp(order, series, number));
         }
         if let Outcome::DocumentStamped { series, number } = *outcome
-            && let Some((StampSource::Order(order), ..)) = command.action().as_stamp()
+            && let Action::StampDocument { source: StampSource::Order(order), .. } = command.action
         {
             return Some(Query::Stamp(order, series, number));
         }
         if commit_info.replayed
             && let Outcome::PaymentRecorded(PaymentOutcome::Applied(_)) = outcome
+            && let Action::RecordPayment(report) = &command.action
         {
-            let (_, order, ..) = command.action().as_payment()?;
             let gets_receipt = is_real && rights.sees_codes();
-            return gets_receipt.then_some(Query::Sale(order));
+            return gets_receipt.then_some(Query::Sale(report.order));
         }
         if let Outcome::Refused(refusal) = *outcome
             && matches!(refusal, Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded)
-            && let Command::PlaceOrder { account, .. } = command.action()
+            && let Action::PlaceOrder { account, .. } = &command.action
         {
-            let caller = command.caller().filter(|_| is_real);
+            let caller = command.caller.as_ref().filter(|_| is_real);
             let portal = PortalName::for_order(caller, account);
             let account = (refusal == Refusal::AccountQuotaExceeded).then(|| account.clone());
             return Some(Query::Limit(portal, account));

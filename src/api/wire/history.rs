@@ -6,9 +6,9 @@ use std::iter::once;
 use stampede_domain::recovery::LostStamping;
 use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::series::{SeriesTerms, StateChange};
-use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile, Seals, StampSource};
+use stampede_domain::stamping::{DocumentRef, SealedFile, Seals, StampSource};
 use stampede_domain::{
-    Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName,
+    Action, Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentName,
     PaymentOutcome, PolicyTerms, ReversedPayment, Rupiah, SettlementReference,
 };
 use stampede_proto::admin::ledger_event::Event;
@@ -20,10 +20,20 @@ use super::{idr, key_rotation, ms, payments, portals, recovery, refunds};
 
 /// Converts a command as it is stored in the log.
 #[must_use]
-pub fn logged_command(command: &Command) -> admin::logged_command::Command {
-    match command {
-        Command::OpenSeries(terms) => Logged::OpenSeries(series_terms(terms)),
-        Command::PlaceOrder { order, account, series, quantity } => {
+pub fn logged_command(command: &Command) -> admin::LoggedCommand {
+    let action = logged_action(&command.action);
+    let Some(drill) = command.drill else { return action };
+
+    let in_drill = admin::DrillCommand { drill_id: drill.get(), command: Some(Box::new(action)) };
+    admin::LoggedCommand { command: Some(Logged::Drill(Box::new(in_drill))) }
+}
+
+/// Converts a command's action, without the drill that it is for.
+#[must_use]
+pub fn logged_action(action: &Action) -> admin::LoggedCommand {
+    let logged = match action {
+        Action::OpenSeries(terms) => Logged::OpenSeries(series_terms(terms)),
+        Action::PlaceOrder { order, account, series, quantity } => {
             Logged::PlaceOrder(v1::PlaceOrderRequest {
                 order_id: order.to_string(),
                 account_id: account.as_str().to_owned(),
@@ -31,76 +41,57 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
                 quantity: quantity.get(),
             })
         }
-        Command::RecordPayment { payment, order, amount } => Logged::RecordPayment(
-            payments::record_request(payment, *order, *amount, &PaymentDetails::default()),
-        ),
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            Logged::RecordPayment(payments::record_request(payment, *order, *amount, details))
-        }
-        Command::ReversePayment { payment, reference, kind, amount } => {
+        Action::RecordPayment(report) => Logged::RecordPayment(payments::record_request(report)),
+        Action::ReversePayment { payment, reference, kind, amount } => {
             Logged::ReversePayment(payments::reverse_request(payment, reference, *kind, *amount))
         }
-        Command::CorrectEntry { payment, entry, reason } => {
+        Action::CorrectEntry { payment, entry, reason } => {
             Logged::CorrectEntry(payments::correct_request(payment, *entry, reason))
         }
-        Command::VoidForSellerFault { order } => {
-            Logged::VoidForSellerFault(void_request(*order, None))
-        }
-        Command::CancelOrder { order } => {
+        Action::CancelOrder { order } => {
             Logged::CancelOrder(v1::CancelOrderRequest { order_id: order.to_string() })
         }
-        Command::VoidOrder { order } => Logged::VoidOrder(void_request(*order, None)),
-        Command::StampDocument { order, document } => {
-            logged_stamp(&StampSource::Order(*order), *document, None)
-        }
-        Command::StampFromAccount { account, document } => {
-            logged_stamp(&StampSource::Account(account.clone()), *document, None)
-        }
-        Command::Document(command) => match &**command {
-            DocumentCommand::Stamp { source, document, reference } => {
-                logged_stamp(source, *document, Some(*reference))
+        Action::VoidOrder { order, paid_by, is_seller_fault } => {
+            let request = void_request(*order, paid_by.as_ref());
+            if *is_seller_fault {
+                Logged::VoidForSellerFault(request)
+            } else {
+                Logged::VoidOrder(request)
             }
-            DocumentCommand::RecordSeal(sealed) => Logged::RecordSeal(sealed_file(sealed)),
-        },
-        Command::SettleRefund { payment, amount, reference } => {
+        }
+        Action::StampDocument { source, document, reference } => {
+            logged_stamp(source, *document, *reference)
+        }
+        Action::RecordSeal(sealed) => Logged::RecordSeal(sealed_file(sealed)),
+        Action::SettleRefund { payment, amount, reference } => {
             Logged::SettleRefund(settlement(payment, *amount, reference))
         }
-        Command::SetPolicy(terms) => Logged::SetPolicy(policy_terms(*terms)),
-        Command::ExpireOrders { limit } => {
+        Action::SetPolicy(terms) => Logged::SetPolicy(policy_terms(*terms)),
+        Action::ExpireOrders { limit } => {
             Logged::ExpireOrders(admin::ExpireOrders { limit: *limit })
         }
-        Command::HoldOrders { order, for_ms } => Logged::HoldOrders(admin::HoldOrders {
+        Action::HoldOrders { order, for_ms } => Logged::HoldOrders(admin::HoldOrders {
             order_id: order.map(|order| order.to_string()).unwrap_or_default(),
             for_ms: ms(*for_ms),
         }),
-        Command::VoidPaidOrder { order, paid_by, is_seller_fault: true } => {
-            Logged::VoidForSellerFault(void_request(*order, Some(paid_by)))
-        }
-        Command::VoidPaidOrder { order, paid_by, is_seller_fault: false } => {
-            Logged::VoidOrder(void_request(*order, Some(paid_by)))
-        }
-        Command::RecordRestore { old_cluster, at_ms } => {
+        Action::RecordRestore { old_cluster, at_ms } => {
             Logged::RecordRestore(restore(*old_cluster, *at_ms))
         }
-        Command::Drill(drill) => {
-            let command =
-                Some(Box::new(admin::LoggedCommand { command: Some(logged_command(&drill.1)) }));
-            Logged::Drill(Box::new(admin::DrillCommand { drill_id: drill.0.get(), command }))
-        }
-        Command::Attributed(attributed) => logged_command(&attributed.1),
-        Command::SkipSerials { series, floor } => Logged::SkipSerials(admin::SkipSerials {
+        Action::SkipSerials { series, floor } => Logged::SkipSerials(admin::SkipSerials {
             series_code: series.as_str().to_owned(),
             floor: *floor,
         }),
-        Command::SetSeriesState(change) => Logged::SetSeriesState(state_change(*change)),
-        Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
-        Command::Recovery(command) => Logged::Recovery(recovery::logged(command)),
-        Command::Portal(command) => portals::logged(command),
-        Command::Refund(command) => Logged::Refund(refunds::logged(command)),
-        Command::AllowEntry { payment, entry } => {
+        Action::SetSeriesState(change) => Logged::SetSeriesState(state_change(*change)),
+        Action::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
+        Action::Recovery(command) => Logged::Recovery(recovery::logged(command)),
+        Action::Portal(command) => portals::logged(command),
+        Action::Refund(command) => Logged::Refund(refunds::logged(command)),
+        Action::AllowEntry { payment, entry } => {
             Logged::Refund(refunds::logged_allow(payment, *entry))
         }
-    }
+        Action::SetRefundPolicy(policy) => Logged::Refund(refunds::logged_policy(policy)),
+    };
+    admin::LoggedCommand { command: Some(logged) }
 }
 
 fn void_request(order: OrderId, paid_by: Option<&PaymentName>) -> v1::VoidOrderRequest {
@@ -200,8 +191,8 @@ pub fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::Ledger
 }
 
 fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerTime) -> Vec<Event> {
-    let (ledger, command) = audited.command.in_ledger();
-    if audited.reply.replayed || ledger != drill {
+    let command = &audited.command.action;
+    if audited.reply.replayed || audited.command.drill != drill {
         return Vec::new();
     }
     let outcome = &audited.reply.outcome;
@@ -212,18 +203,17 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
     if let Outcome::PaymentReversed(reversed) = outcome {
         return reversal_events(reversed);
     }
-    let stamped =
-        || LostStamping::made_by(command, outcome, now).iter().map(document_stamped).collect();
+
     // The `else` branches below should never run, because a command's outcome always matches its
     // kind. A replay of the audit trail would report a record in which it does not.
     let event = match command {
-        Command::OpenSeries(terms) => Event::SeriesOpened(series_terms(terms)),
-        Command::SetSeriesState(change) => Event::SeriesStateSet(state_change(*change)),
-        Command::ExpireOrders { .. } | Command::HoldOrders { .. } => {
+        Action::OpenSeries(terms) => Event::SeriesOpened(series_terms(terms)),
+        Action::SetSeriesState(change) => Event::SeriesStateSet(state_change(*change)),
+        Action::ExpireOrders { .. } | Action::HoldOrders { .. } => {
             let expired = |order: &_| Event::OrderExpired(order_ended(order));
             return audited.expired.iter().map(expired).collect();
         }
-        Command::PlaceOrder { order, account, series, quantity } => {
+        Action::PlaceOrder { order, account, series, quantity } => {
             let Outcome::OrderPlaced { amount, expires_at } = outcome else { return Vec::new() };
             Event::OrderPlaced(admin::OrderPlaced {
                 order_id: order.to_string(),
@@ -234,20 +224,17 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
                 expires_at_ms: ms(expires_at.0),
             })
         }
-        Command::RecordPayment { payment, order, amount } => {
+        Action::RecordPayment(report) => {
             let Outcome::PaymentRecorded(outcome) = outcome else { return Vec::new() };
-            payment_recorded(payment, *order, *amount, Rupiah::ZERO, outcome)
+            payment_recorded(&report.name, report.order, report.amount, report.details.fee, outcome)
         }
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            let Outcome::PaymentRecorded(outcome) = outcome else { return Vec::new() };
-            payment_recorded(payment, *order, *amount, details.fee, outcome)
-        }
-        Command::Recovery(command) => return recovery::events(command, outcome, now),
-        Command::Refund(command) => refund_event(command, outcome),
-        Command::AllowEntry { payment, entry } => {
+        Action::Recovery(command) => return recovery::events(command, outcome, now),
+        Action::Refund(command) => refund_event(command, outcome),
+        Action::SetRefundPolicy(policy) => Event::RefundStep(refunds::logged_policy(policy)),
+        Action::AllowEntry { payment, entry } => {
             Event::RefundStep(refunds::logged_allow(payment, *entry))
         }
-        Command::CorrectEntry { .. } => {
+        Action::CorrectEntry { .. } => {
             let Outcome::EntryCorrected(correction) = outcome else { return Vec::new() };
             let voided =
                 correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
@@ -255,48 +242,45 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
                 .chain(voided)
                 .collect();
         }
-        Command::CancelOrder { order } => Event::OrderCancelled(order_ended(order)),
-        Command::VoidOrder { order }
-        | Command::VoidForSellerFault { order }
-        | Command::VoidPaidOrder { order, .. } => {
+        Action::CancelOrder { order } => Event::OrderCancelled(order_ended(order)),
+        Action::VoidOrder { order, .. } => {
             let Outcome::OrderVoided { refund } = outcome else { return Vec::new() };
             order_voided(*order, *refund)
         }
-        Command::StampDocument { .. } | Command::StampFromAccount { .. } => return stamped(),
-        Command::Document(command) => match &**command {
-            DocumentCommand::Stamp { .. } => return stamped(),
-            DocumentCommand::RecordSeal(sealed) => Event::SealRecorded(sealed_file(sealed)),
-        },
-        Command::SkipSerials { series, .. } => {
+        Action::StampDocument { .. } => {
+            return LostStamping::made_by(command, outcome, now)
+                .iter()
+                .map(document_stamped)
+                .collect();
+        }
+        Action::RecordSeal(sealed) => Event::SealRecorded(sealed_file(sealed)),
+        Action::SkipSerials { series, .. } => {
             let Outcome::SerialsSkipped(gap) = outcome else { return Vec::new() };
             Event::SerialsSkipped(admin::SerialsSkipped {
                 series_code: series.to_string(),
                 gap: Some(super::serial_gap(*gap)),
             })
         }
-        Command::SettleRefund { payment, amount, reference } => {
+        Action::SettleRefund { payment, amount, reference } => {
             refund_settled(payment, *amount, reference)
         }
-        Command::SetPolicy(terms) => Event::PolicySet(policy_terms(*terms)),
-        Command::RecordRestore { old_cluster, at_ms } => {
+        Action::SetPolicy(terms) => Event::PolicySet(policy_terms(*terms)),
+        Action::RecordRestore { old_cluster, at_ms } => {
             Event::HistoryRestored(restore(*old_cluster, *at_ms))
         }
-        Command::RotateSerialKey { from, to } => Event::SerialKeyRotated(key_rotation(*from, *to)),
-        Command::Attributed(_)
-        | Command::ReversePayment { .. }
-        | Command::Drill(_)
-        | Command::Portal(_) => return Vec::new(),
+        Action::RotateSerialKey { from, to } => Event::SerialKeyRotated(key_rotation(*from, *to)),
+        Action::ReversePayment { .. } | Action::Portal(_) => return Vec::new(),
     };
     vec![event]
 }
 
 /// Returns the event of a refund command that took effect. The caller handles reversals.
 fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
-    if let RefundCommand::Of(payment, step) = command
-        && let RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. } = step
+    if let RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. } =
+        &command.step
         && *outcome == Outcome::RefundSettled
     {
-        return refund_settled(payment, *amount, reference);
+        return refund_settled(&command.payment, *amount, reference);
     }
     let Outcome::Refund(outcome) = outcome else {
         return Event::RefundStep(refunds::logged(command));

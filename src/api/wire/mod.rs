@@ -16,7 +16,7 @@ pub mod validate;
 pub mod validate_refunds;
 pub mod waiting;
 
-pub use history::{events, logged_command, seals};
+pub use history::{events, logged_action, logged_command, seals};
 pub use payments::{correction, payment_state_of, reversed_payment};
 pub use refunds::{
     approval, corrected_entry, payment_with_refund, refund, refund_context, refund_in,

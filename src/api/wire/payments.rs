@@ -2,8 +2,8 @@
 
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::{
-    Correction, CorrectionReason, OrderId, Payment, PaymentDetails, PaymentName, Place, Refund,
-    Reversal, ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
+    Correction, CorrectionReason, Payment, PaymentName, PaymentReport, Place, Refund, Reversal,
+    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
 };
 use stampede_proto::admin::reverse_payment_request::Amount;
 use stampede_proto::{admin, v1};
@@ -77,12 +77,8 @@ pub fn correction(correction: &Correction) -> admin::Correction {
     }
 }
 
-pub(super) fn record_request(
-    payment: &PaymentName,
-    order: OrderId,
-    amount: Rupiah,
-    details: &PaymentDetails,
-) -> v1::RecordPaymentRequest {
+pub(super) fn record_request(report: &PaymentReport) -> v1::RecordPaymentRequest {
+    let PaymentReport { name: ref payment, order, amount, ref details } = *report;
     v1::RecordPaymentRequest {
         gateway: payment.gateway.to_string(),
         payment_id: payment.payment_id.to_string(),

@@ -26,12 +26,7 @@ pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
         RecoveryCommand::Resume => Logged::Resume(admin::ResumeTrafficRequest::default()),
         RecoveryCommand::Finish => Logged::Finish(admin::FinishRecoveryRequest::default()),
         RecoveryCommand::RestoreSale(sale) => Logged::RestoreSale(admin::LostSale {
-            payment: Some(payments::record_request(
-                &sale.payment,
-                sale.order,
-                sale.amount,
-                &sale.details,
-            )),
+            payment: Some(payments::record_request(&sale.report())),
             account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
             serials: Some(serial_range(&sale.serials, Vec::new())),
         }),

@@ -240,14 +240,19 @@ pub(super) fn stated<T>(
 }
 
 pub(super) fn logged(command: &RefundCommand) -> admin::RefundCommand {
-    let read_index = command.read_index().unwrap_or_default();
-    let (payment, command) = match command {
-        RefundCommand::SetPolicy(policy) => (None, Logged::SetPolicy(refund_policy(policy))),
-        RefundCommand::Of(payment, step) | RefundCommand::AsOf(_, payment, step) => {
-            (Some(payment_name(payment)), logged_step(step))
-        }
-    };
-    admin::RefundCommand { payment, command: Some(command), read_index }
+    admin::RefundCommand {
+        payment: Some(payment_name(&command.payment)),
+        command: Some(logged_step(&command.step)),
+        read_index: command.read_index.unwrap_or_default(),
+    }
+}
+
+/// On the wire, `SetRefundPolicy` is a refund command.
+pub(super) fn logged_policy(policy: &RefundPolicy) -> admin::RefundCommand {
+    admin::RefundCommand {
+        command: Some(Logged::SetPolicy(refund_policy(policy))),
+        ..Default::default()
+    }
 }
 
 /// On the wire, `AllowEntry` is a refund command.

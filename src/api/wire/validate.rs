@@ -13,9 +13,9 @@ use stampede_domain::series::{SeriesState, SeriesTerms, StateChange};
 use stampede_domain::stamping::reference::is_derived_key;
 use stampede_domain::stamping::{DocumentRef, StampSource};
 use stampede_domain::{
-    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId,
-    PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity, ReversalKind,
-    ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Action, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime,
+    OrderId, PaymentDetails, PaymentId, PaymentName, PaymentReport, Place, PolicyTerms, Quantity,
+    ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use stampede_input::gateway::is_reserved_order_id;
 use stampede_input::personal;
@@ -101,12 +101,13 @@ impl<T> Field<T> for Result<T, InvalidValue> {
 /// # Errors
 /// Names the first invalid field in message order, as do the other functions in this file.
 pub fn place_order(request: &v1::PlaceOrderRequest) -> Result<Command, BadField> {
-    Ok(Command::PlaceOrder {
+    Ok(Action::PlaceOrder {
         order: new_order_id(&request.order_id)?,
         account: new_account_id(&request.account_id)?,
         series: SeriesCode::new(&request.series_code).field("series_code")?,
         quantity: Quantity::new(request.quantity).field("quantity")?,
-    })
+    }
+    .into())
 }
 
 pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, BadField> {
@@ -130,7 +131,7 @@ pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, Bad
         .check(amount)
         .map_err(|(field, limit)| BadField { field, limit: Limit::Value(limit) })?;
 
-    Ok(Command::record_payment(payment, order, amount, details))
+    Ok(PaymentReport { name: payment, order, amount, details }.into())
 }
 
 fn payment_method(name: &str) -> Result<PaymentMethod, BadField> {
@@ -149,7 +150,7 @@ pub(super) const fn reversal_kind(kind: v1::ReversalKind) -> Result<ReversalKind
 
 pub fn reverse_payment(request: &admin::ReversePaymentRequest) -> Result<Command, BadField> {
     use admin::reverse_payment_request::Amount;
-    Ok(Command::ReversePayment {
+    Ok(Action::ReversePayment {
         payment: payment_name(&request.gateway, &request.payment_id)?,
         reference: SettlementReference::new(&request.reference).field("reference")?,
         kind: reversal_kind(request.kind())?,
@@ -162,18 +163,20 @@ pub fn reverse_payment(request: &admin::ReversePaymentRequest) -> Result<Command
             }
             None => ReversedAmount::Whole,
         },
-    })
+    }
+    .into())
 }
 
 pub fn correct_entry(request: &admin::CorrectEntryRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     let v1::Position { log_index, offset } =
         request.entry.ok_or(BadField { field: "entry", limit: Limit::Text("is missing") })?;
-    Ok(Command::CorrectEntry {
+    Ok(Action::CorrectEntry {
         payment,
         entry: Place { log_index, offset },
         reason: CorrectionReason::new(&request.reason).field("reason")?,
-    })
+    }
+    .into())
 }
 
 pub fn void_for_seller_fault(request: &v1::VoidOrderRequest) -> Result<Command, BadField> {
@@ -181,7 +184,7 @@ pub fn void_for_seller_fault(request: &v1::VoidOrderRequest) -> Result<Command, 
 }
 
 pub fn cancel_order(request: &v1::CancelOrderRequest) -> Result<Command, BadField> {
-    Ok(Command::CancelOrder { order: order_id(&request.order_id)? })
+    Ok(Action::CancelOrder { order: order_id(&request.order_id)? }.into())
 }
 
 pub fn void_order(request: &v1::VoidOrderRequest) -> Result<Command, BadField> {
@@ -190,15 +193,10 @@ pub fn void_order(request: &v1::VoidOrderRequest) -> Result<Command, BadField> {
 
 fn void(request: &v1::VoidOrderRequest, is_seller_fault: bool) -> Result<Command, BadField> {
     let order = order_id(&request.order_id)?;
-    if !request.gateway.is_empty() || !request.payment_id.is_empty() {
-        let paid_by = payment_name(&request.gateway, &request.payment_id)?;
-        return Ok(Command::VoidPaidOrder { order, paid_by, is_seller_fault });
-    }
-    Ok(if is_seller_fault {
-        Command::VoidForSellerFault { order }
-    } else {
-        Command::VoidOrder { order }
-    })
+    let names_payment = !request.gateway.is_empty() || !request.payment_id.is_empty();
+    let paid_by =
+        names_payment.then(|| payment_name(&request.gateway, &request.payment_id)).transpose()?;
+    Ok(Action::VoidOrder { order, paid_by, is_seller_fault }.into())
 }
 
 pub fn stamp_document(request: &v1::StampDocumentRequest) -> Result<Command, BadField> {
@@ -231,7 +229,7 @@ fn stamp(
         return Err(BadField::new("document_sha256", limit));
     }
 
-    Ok(Command::stamp(source, document, new_document_ref(reference)?))
+    Ok(Action::StampDocument { source, document, reference: new_document_ref(reference)? }.into())
 }
 
 /// Parses a reference that is to be stored. Empty text means none.
@@ -346,10 +344,10 @@ pub fn key_check(text: &str) -> Result<KeyCheck, BadField> {
 }
 
 /// `key_check` identifies the serial key of the series.
-pub fn open_series(
+pub fn series_terms(
     request: &admin::OpenSeriesRequest,
     key_check: KeyCheck,
-) -> Result<Command, BadField> {
+) -> Result<SeriesTerms, BadField> {
     let code = SeriesCode::new(&request.series_code).field("series_code")?;
     let first_number = StampNumber::new(request.first_number).field("first_number")?;
     let capacity = request.capacity;
@@ -359,9 +357,7 @@ pub fn open_series(
     let terms =
         SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
     let terms = terms.and_then(|terms| terms.with_floor(request.floor));
-    terms
-        .map(Command::OpenSeries)
-        .map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
+    terms.map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
 }
 
 pub fn set_series_state(request: &admin::SetSeriesStateRequest) -> Result<Command, BadField> {
@@ -374,23 +370,24 @@ pub fn set_series_state(request: &admin::SetSeriesStateRequest) -> Result<Comman
             return Err(BadField::new("state", "must be on sale, paused or closed"));
         }
     };
-    Ok(Command::SetSeriesState(StateChange { series, state, version: request.version }))
+    Ok(Action::SetSeriesState(StateChange { series, state, version: request.version }).into())
 }
 
 pub fn set_policy(request: &admin::SetPolicyRequest) -> Result<Command, BadField> {
     let terms =
         PolicyTerms::new(request.version, request.void_refund_percent, request.void_window_ms);
     terms
-        .map(Command::SetPolicy)
+        .map(|terms| Action::SetPolicy(terms).into())
         .map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
 }
 
 pub fn settle_refund(request: &admin::SettleRefundRequest) -> Result<Command, BadField> {
-    Ok(Command::SettleRefund {
+    Ok(Action::SettleRefund {
         payment: payment_name(&request.gateway, &request.payment_id)?,
         amount: Rupiah::payment(request.amount_idr).field("amount_idr")?,
         reference: SettlementReference::new(&request.reference).field("reference")?,
-    })
+    }
+    .into())
 }
 
 pub fn page_size(asked: u32) -> Result<usize, BadField> {

@@ -3,7 +3,9 @@
 use stampede_domain::refund::approval::ManualEntry;
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::{Command, PaymentName, Place, ReversedAmount, Rupiah, SettlementReference};
+use stampede_domain::{
+    Action, Command, PaymentName, Place, ReversedAmount, Rupiah, SettlementReference,
+};
 use stampede_proto::admin::manual_entry::Entry;
 use stampede_proto::admin::manual_entry::reversal::Amount;
 use stampede_proto::{admin, v1};
@@ -15,7 +17,7 @@ use super::validate::{
 
 pub fn set_policy(request: &admin::SetRefundPolicyRequest) -> Result<Command, BadField> {
     let asked = request.policy.as_ref().ok_or(BadField::new("policy", "is missing"))?;
-    Ok(RefundCommand::SetPolicy(policy(asked)?).into())
+    Ok(Action::SetRefundPolicy(policy(asked)?).into())
 }
 
 fn policy(policy: &admin::RefundPolicy) -> Result<RefundPolicy, BadField> {
@@ -71,14 +73,14 @@ fn attempt_number(number: u32, field: &'static str) -> Result<u32, BadField> {
 /// every step, because it may be a late copy.
 fn as_of(read_index: u64, payment: PaymentName, step: RefundStep) -> Command {
     // In the log export, 0 means a command that is never stale.
-    RefundCommand::AsOf(read_index.max(1), payment, step).into()
+    RefundCommand { payment, step, read_index: Some(read_index.max(1)) }.into()
 }
 
 pub fn allow(request: &admin::AllowEntryRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     let at = request.entry.ok_or(BadField::new("entry", "is missing"))?;
     let entry = Place { log_index: at.log_index, offset: at.offset };
-    Ok(Command::AllowEntry { payment, entry })
+    Ok(Action::AllowEntry { payment, entry }.into())
 }
 
 pub fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {

@@ -8,7 +8,7 @@ use stampede_admin::limits::LEASE_TICK;
 use stampede_base::exit::Failure;
 use stampede_domain::description::Effect;
 use stampede_domain::recovery::SerialLeases;
-use stampede_domain::{LedgerView as _, Order, OrderId, Series, SeriesCode};
+use stampede_domain::{Action, LedgerView as _, Order, OrderId, Series, SeriesCode};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use tokio::time::{Instant, sleep};
 
@@ -84,11 +84,11 @@ impl<'a> Keeper<'a> {
 
     fn update_demands(&mut self, view: &RocksView, now: Instant) -> Result<(), StorageError> {
         for command in self.task.node.take_beyond_lease() {
-            let description = command.action().describe();
+            let Some(description) = command.real_action().map(Action::describe) else { continue };
             let Some(order) = description.order else { continue };
             let (series, quantity) = match description.effect {
                 Effect::Order { series, quantity } => (series, quantity),
-                Effect::Payment { .. } => {
+                Effect::Payment(_) => {
                     let Some(placed) = view.get::<Order>(&order)? else { continue };
                     (placed.series, placed.quantity)
                 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use openraft::type_config::TypeConfigExt;
 use stampede_domain::limits::EXPIRE_ORDERS_MAX;
-use stampede_domain::{Command, DrillId, FeatureLevel, LedgerView as _, Outcome, Reply};
+use stampede_domain::{Action, Command, DrillId, FeatureLevel, LedgerView as _, Outcome, Reply};
 use stampede_storage::LedgerStore as _;
 
 use crate::api::{RetryReason, SubmitError};
@@ -104,7 +104,7 @@ impl<T: NodeTypes> Node<T> {
 
         let hold = limits::OUTAGE_HOLD_MIN + outage.saturating_mul(limits::OUTAGE_HOLD_FACTOR);
         let hold_s = hold.min(limits::OUTAGE_HOLD_MAX).as_secs();
-        let command = Command::HoldOrders { order: None, for_ms: hold_s * 1_000 };
+        let command = Command::new(Action::HoldOrders { order: None, for_ms: hold_s * 1_000 });
         let is_held = self.propose_own(command).await.is_ok();
         if is_held {
             let outage_s = outage.as_secs();
@@ -140,7 +140,10 @@ impl<T: NodeTypes> Node<T> {
     }
 
     async fn expire(&self, drill: Option<DrillId>) -> Result<u32, SubmitError> {
-        self.propose_own(Command::ExpireOrders { limit: EXPIRE_ORDERS_MAX }.in_drill(drill)).await
+        self.propose_own(
+            Command::new(Action::ExpireOrders { limit: EXPIRE_ORDERS_MAX }).in_drill(drill),
+        )
+        .await
     }
 
     /// Returns how many orders the command expired.

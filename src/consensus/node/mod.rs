@@ -159,7 +159,7 @@ impl<T: NodeTypes> Node<T> {
             within = within.saturating_sub(called_at.elapsed());
         }
 
-        let is_real = commands.iter().all(|command| command.in_ledger().0.is_none());
+        let is_real = commands.iter().all(|command| command.drill.is_none());
         let refunds = planted::local_refunds(self.ledger(), &commands);
         let submitted = self.replica().proposer.submit(commands, within, sender).await?;
         let submitted = planted::override_replies(submitted, refunds);

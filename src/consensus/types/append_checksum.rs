@@ -72,7 +72,7 @@ mod tests {
 
     use openraft::entry::RaftEntry as _;
     use prost::Message as _;
-    use stampede_domain::{AccountId, Command, LedgerTime, OrderId, Quantity, SeriesCode};
+    use stampede_domain::{AccountId, Action, Command, LedgerTime, OrderId, Quantity, SeriesCode};
     use stampede_storage::proto::MemberMark;
     use stampede_storage::{CommandBatch, Vote};
 
@@ -93,12 +93,12 @@ mod tests {
     }
 
     fn with_entries() -> AppendRequest {
-        let order = Command::PlaceOrder {
+        let order = Command::new(Action::PlaceOrder {
             order: OrderId::from_bytes([7; 16]),
             account: AccountId::new("buyer").unwrap(),
             series: SeriesCode::new("CPN").unwrap(),
             quantity: Quantity::new(2).unwrap(),
-        };
+        });
         let batch = Batch::proposed(CommandBatch::new(LedgerTime(1), vec![order; 5]));
         let membership = Membership::new_with_defaults(vec![BTreeSet::from([1, 2, 3])], [4]);
         let entries = [

@@ -3,7 +3,7 @@
 use stampede_api::wire::{self, validate};
 use stampede_base::clock;
 use stampede_domain::books::{Amounts, Book, Movement, MovementKind};
-use stampede_domain::{Command, FeatureLevel, Gateway, LedgerTime, SeriesCode};
+use stampede_domain::{Action, Command, FeatureLevel, Gateway, LedgerTime, SeriesCode};
 use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_proto::admin;
@@ -88,9 +88,9 @@ impl Reports {
         // Any write advances ledger time. An expiry is the last resort, because it could come
         // before the leader has held the orders of an outage.
         let tick = if self.pacer.handler.node().level() >= FeatureLevel::SIX {
-            Command::HoldOrders { order: None, for_ms: 0 }
+            Command::new(Action::HoldOrders { order: None, for_ms: 0 })
         } else {
-            Command::ExpireOrders { limit: 1 }
+            Command::new(Action::ExpireOrders { limit: 1 })
         };
         let within = deadline.saturating_duration_since(Instant::now()) / 2;
         if self.pacer.handler.submit(vec![tick], within).await.is_err() {

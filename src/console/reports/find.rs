@@ -14,7 +14,7 @@ use stampede_api::wire::{self, validate};
 use stampede_domain::description::Effect;
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView as _, Order, OrderId,
+    AccountId, Action, DocumentDigest, Gateway, LedgerTime, LedgerView as _, Order, OrderId,
     Outcome, PaymentId, PaymentName, Place, SettlementReference,
 };
 use stampede_net::errors::Failure;
@@ -58,8 +58,8 @@ impl Query {
     }
 
     /// If `command` placed an order for the account that the query names, returns that account.
-    fn quoted_account<'a>(&self, command: &'a Command) -> Option<&'a AccountId> {
-        let Command::PlaceOrder { account, .. } = command else { return None };
+    fn quoted_account<'a>(&self, command: &'a Action) -> Option<&'a AccountId> {
+        let Action::PlaceOrder { account, .. } = command else { return None };
         is_quoted_as(account, self.account.as_ref()?).then_some(account)
     }
 
@@ -72,8 +72,8 @@ impl Query {
             return None;
         }
         let mut ids = vec![&name.payment_id];
-        if let Some((.., Some(details))) = executed.command.as_payment() {
-            ids.extend(details.other_ids.iter().chain(&details.exclusive_id));
+        if let Action::RecordPayment(report) = executed.command {
+            ids.extend(report.details.further_ids());
         }
         ids.iter().any(|id| id.as_str().eq_ignore_ascii_case(quoted.as_str())).then_some(name)
     }
@@ -205,7 +205,7 @@ fn add_references(
     let (commands, next) =
         view.commands_with_reference(reference, from, limits::SEARCH_MATCHES_MAX)?;
     for TrailCommand { command, reply, at } in &commands {
-        let command = command.action();
+        let command = &command.action;
         let executed = Executed { command, outcome: &reply.outcome, place: reply.place, at: *at };
         if let Some(order) = executed.affected_order(view)? {
             found.mentions.push(mention(reference_kind(command), order, &executed));
@@ -287,7 +287,9 @@ fn digest_mention(
     executed: &Executed<'_>,
 ) -> Result<Option<Mention>, StorageError> {
     let Some(digest) = query.digest else { return Ok(None) };
-    if let Some(seal) = executed.command.as_seal().filter(|seal| seal.file == digest) {
+    if let Effect::Seal(seal) = executed.command.describe().effect
+        && seal.file == digest
+    {
         let holder = view.holder(seal.series, seal.number)?;
         return Ok(holder.map(|order| mention(MentionKind::SealedFile, order, executed)));
     }
@@ -296,7 +298,7 @@ fn digest_mention(
         .map(|(order, _)| mention(MentionKind::Document, order, executed)))
 }
 
-fn reference_kind(command: &Command) -> MentionKind {
+fn reference_kind(command: &Action) -> MentionKind {
     match command.describe().effect {
         Effect::Reversal { .. } => MentionKind::Reversal,
         Effect::Settlement(_) => MentionKind::Settlement,
@@ -309,8 +311,8 @@ fn stamping_of(executed: &Executed<'_>) -> Option<(OrderId, DocumentDigest)> {
     if let Effect::RestoredStamping(lost) = executed.command.describe().effect {
         return Some((lost.order, lost.document));
     }
-    let (source, document, _) = executed.command.as_stamp()?;
-    match source {
+    let Action::StampDocument { ref source, document, .. } = *executed.command else { return None };
+    match *source {
         StampSource::Order(order) => Some((order, document)),
         StampSource::Account(_) => {
             let Outcome::StampedFromAccount { order, .. } = executed.outcome else { return None };

@@ -19,7 +19,7 @@ use filter::List;
 use pacer::Pacer;
 use stampede_api::issuance::Issuance;
 use stampede_api::wire;
-use stampede_domain::{Command, LedgerView as _};
+use stampede_domain::{Action, LedgerView as _};
 use stampede_net::Call;
 use stampede_proto::admin::report_service_server::ReportService;
 use stampede_proto::{admin, v1};
@@ -48,11 +48,13 @@ impl Console {
 fn restored_at_ms(view: &RocksView, log_index: u64) -> Result<u64, StorageError> {
     let record =
         view.audit_record(log_index)?.map(|bytes| decode_audit_record(&bytes)).transpose()?;
-    let mut commands =
-        record.iter().flat_map(|record| record.body.commands()).map(|it| it.command.action());
+    let mut commands = record
+        .iter()
+        .flat_map(|record| record.body.commands())
+        .filter_map(|it| it.command.real_action());
     Ok(commands
         .find_map(
-            |it| if let Command::RecordRestore { at_ms, .. } = it { Some(*at_ms) } else { None },
+            |it| if let Action::RecordRestore { at_ms, .. } = it { Some(*at_ms) } else { None },
         )
         .unwrap_or(0))
 }

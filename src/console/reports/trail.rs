@@ -7,7 +7,7 @@ use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::recovery::RecoveryOutcome;
 use stampede_domain::{
-    Command, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, PaymentName,
+    Action, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, PaymentName,
     PaymentOutcome, Place,
 };
 use stampede_storage::audit::AuditRecord;
@@ -17,7 +17,7 @@ use crate::limits;
 
 /// A command that took effect.
 pub(super) struct Executed<'a> {
-    pub(super) command: &'a Command,
+    pub(super) command: &'a Action,
     pub(super) outcome: &'a Outcome,
     pub(super) place: Place,
     pub(super) at: LedgerTime,
@@ -26,10 +26,9 @@ pub(super) struct Executed<'a> {
 /// Returns the commands of a record, except those that were refused, replayed or sent by a drill.
 fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
     record.body.commands().iter().filter_map(|audited| {
-        let (drill, command) = audited.command.in_ledger();
+        let command = audited.command.real_action()?;
         let reply = &audited.reply;
-        let has_effect =
-            drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
+        let has_effect = !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
         has_effect.then_some(Executed {
             command,
             outcome: &reply.outcome,
@@ -43,7 +42,7 @@ impl Executed<'_> {
     /// Returns the id of the order that this command placed. A recovery command places an order
     /// when it puts the order back after a restore.
     pub(super) fn placed(&self) -> Option<OrderId> {
-        if let Command::PlaceOrder { order, .. } = self.command {
+        if let Action::PlaceOrder { order, .. } = self.command {
             return Some(*order);
         }
         let Outcome::Recovery(outcome) = self.outcome else { return None };
@@ -66,16 +65,14 @@ impl Executed<'_> {
         &self,
         view: &RocksView,
     ) -> Result<Option<Payment>, StorageError> {
-        if let Some(order) = self.command.as_void() {
+        if let Action::VoidOrder { order, .. } = *self.command {
             let Some(order) = view.get::<Order>(&order)? else { return Ok(None) };
             return order.issue().map_or(Ok(None), |issue| view.get::<Payment>(&issue.paid_by));
         }
 
         let description = self.command.describe();
         match description.effect {
-            Effect::Payment { .. } | Effect::ReappliedPayment | Effect::Correction { .. } => {
-                Ok(None)
-            }
+            Effect::Payment(_) | Effect::ReappliedPayment | Effect::Correction { .. } => Ok(None),
             _ => description.payment.map_or(Ok(None), |name| payment_ids::find(view, name)),
         }
     }
@@ -84,7 +81,7 @@ impl Executed<'_> {
     pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
         // Prefer the order that the audit record names, because a later correction may have changed
         // the payment in the ledger.
-        if let Some(order) = self.command.as_void() {
+        if let Action::VoidOrder { order, .. } = *self.command {
             return Ok(Some(order));
         }
         match self.outcome {

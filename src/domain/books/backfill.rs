@@ -15,7 +15,7 @@ use super::amounts::signed;
 use super::executed::Executed;
 use super::movement::Movement;
 use super::position::Position;
-use crate::command::Command;
+use crate::command::Action;
 use crate::decision::Outcome;
 use crate::ledger::{LedgerView, payment_ids};
 use crate::names::{OrderId, PaymentName, Place, Rupiah, SeriesCode};
@@ -70,13 +70,13 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         movement: &mut Movement,
         executed: &Executed<'_>,
     ) -> Result<(), V::Error> {
-        if let Command::OpenSeries(terms) = executed.command {
+        if let Action::OpenSeries(terms) = executed.command {
             let first = terms.floor().unwrap_or(terms.first_number().get());
             self.stocks.insert(terms.code(), first..terms.end_number());
             movement.series = Some(terms.code());
             movement.amounts.stock = (terms.end_number() - first).cast_signed();
         }
-        if let Command::SkipSerials { series, floor } = executed.command {
+        if let Action::SkipSerials { series, floor } = executed.command {
             self.take_stock_below(movement, *series, *floor);
         }
         // A stamping reduces the stock only if it took a replacement serial. Any other serial left
@@ -85,7 +85,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
             movement.order = Some(order);
             self.take_stock_below(movement, series, number.get() + 1);
         }
-        if let Command::Recovery(command) = executed.command
+        if let Action::Recovery(command) = executed.command
             && let RecoveryCommand::RestoreStamping(lost) = &**command
         {
             self.restore_stamping(movement, lost)?;
@@ -101,7 +101,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         let command = executed.command;
         match executed.outcome {
             Outcome::OrderVoided { refund } => {
-                let Some(order) = command.as_void() else { return Ok(()) };
+                let Some(order) = command.describe().order else { return Ok(()) };
                 self.void(movement, order, *refund)
             }
             Outcome::RefundSettled => self.settle(movement, command),
@@ -153,7 +153,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         self.update(movement, &issue.paid_by, |position| position.void(refund))
     }
 
-    fn settle(&mut self, movement: &mut Movement, command: &Command) -> Result<(), V::Error> {
+    fn settle(&mut self, movement: &mut Movement, command: &Action) -> Result<(), V::Error> {
         let Some((id, amount, reference)) = command.as_settlement() else { return Ok(()) };
         let Some(name) = self.settled_payment(id, amount, movement.place)? else { return Ok(()) };
         self.update(movement, &name, |position| position.settle(amount, reference))

@@ -4,7 +4,7 @@
 //! is read from the audit trail on demand, so movements that an earlier release stored have one.
 
 use super::movement::Movement;
-use crate::command::Command;
+use crate::command::{Action, Command};
 use crate::decision::Outcome;
 use crate::ledger::LedgerView;
 use crate::names::{Gateway, Place, SettlementReference};
@@ -81,9 +81,10 @@ impl Movement {
             (command, _) = executed_at(reversal.place)?;
         }
 
-        let command = command.action();
-        let Some((_, _, reference)) = command.as_settlement() else { return Ok(Some(at_gateway)) };
-        let is_link = matches!(command, Command::Refund(_));
+        let Some((_, _, reference)) = command.action.as_settlement() else {
+            return Ok(Some(at_gateway));
+        };
+        let is_link = matches!(command.action, Action::Refund(_));
         Ok(Some(payout(reference, is_link)))
     }
 }

@@ -3,21 +3,18 @@
 use super::amounts::Amounts;
 use super::movement::{Movement, MovementKind};
 use super::position::Position;
-use crate::command::Command;
+use crate::command::{Action, Command};
 use crate::decision::{Outcome, Reply};
 use crate::ledger::{Change, LedgerView};
-use crate::names::{
-    LedgerTime, OrderId, Place, Rupiah, SeriesCode, SettlementReference, StampNumber,
-};
+use crate::names::{LedgerTime, OrderId, Place, SeriesCode, SettlementReference, StampNumber};
 use crate::payment::{ReversalKind, Undone};
 use crate::refund::command::RefundOutcome;
 use crate::series::Series;
-use crate::stamping::StampSource;
 
 /// A command of the real ledger that was not a replay.
 #[derive(Debug, Clone, Copy)]
 pub struct Executed<'a> {
-    pub(super) command: &'a Command,
+    pub(super) command: &'a Action,
     pub(super) outcome: &'a Outcome,
     pub(super) place: Place,
     at: LedgerTime,
@@ -26,9 +23,13 @@ pub struct Executed<'a> {
 impl<'a> Executed<'a> {
     /// Returns `None` for a replay, and for the command of a drill.
     pub fn new(command: &'a Command, reply: &'a Reply, at: LedgerTime) -> Option<Self> {
-        let (drill, command) = command.in_ledger();
-        let is_booked = drill.is_none() && !reply.replayed;
-        is_booked.then_some(Self { command, outcome: &reply.outcome, place: reply.place, at })
+        let command = command.real_action()?;
+        (!reply.replayed).then_some(Self {
+            command,
+            outcome: &reply.outcome,
+            place: reply.place,
+            at,
+        })
     }
 
     /// Returns the movement of a payment or a stamping.
@@ -144,9 +145,8 @@ impl<'a> Executed<'a> {
     /// Returns the position of the payment that this command recorded, if any.
     pub(super) fn new_position(&self) -> Option<Position> {
         let Outcome::PaymentRecorded(outcome) = self.outcome else { return None };
-        let (name, order, amount, details) = self.command.as_payment()?;
-        let fee = details.map_or(Rupiah::ZERO, |details| details.fee);
-        Some(Position::new(name, order, amount, fee, outcome))
+        let Action::RecordPayment(report) = self.command else { return None };
+        Some(Position::new(&report.name, report.order, report.amount, report.details.fee, outcome))
     }
 
     /// For a stamping, returns the order whose stamp was used and the serial on the document.
@@ -155,7 +155,7 @@ impl<'a> Executed<'a> {
             return Some((order, series, number));
         }
         let Outcome::DocumentStamped { series, number } = *self.outcome else { return None };
-        let (StampSource::Order(order), ..) = self.command.as_stamp()? else { return None };
+        let order = self.command.describe().order?;
         Some((order, series, number))
     }
 

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use std::iter::once;
 
 use super::{Step, find_payment};
-use crate::command::Command;
+use crate::command::Action;
 use crate::decision::{Decision, Refusal};
 use crate::description::Effect;
 use crate::ledger::payment_ids::without_prefix;
 use crate::ledger::{Change, LedgerView};
 use crate::limits;
-use crate::names::{OrderId, PaymentName, Place, Rupiah};
+use crate::names::{PaymentName, Place, Rupiah};
 use crate::payment::clerk_record::{ClerkRecord, CorrectedEntry, EntryContent};
-use crate::payment::{Correction, PaymentDetails};
+use crate::payment::{Correction, PaymentDetails, PaymentReport};
 use crate::refund::command::RefundOutcome;
 
 /// Returns the changes that keep `corrected` under each id of the payment `name`.
@@ -57,16 +57,16 @@ pub(super) fn allow<V: LedgerView>(
 pub(super) fn refusal<V: LedgerView>(
     view: &V,
     step: Step,
-    command: &Command,
+    action: &Action,
 ) -> Result<Option<Refusal>, V::Error> {
-    if let Some((name, order, amount, details)) = command.as_payment() {
-        return payment_refusal(view, name, order, amount, details);
+    if let Action::RecordPayment(report) = action {
+        return payment_refusal(view, report);
     }
-    if let Effect::RestoredSale(sale) = command.describe().effect {
-        return payment_refusal(view, &sale.payment, sale.order, sale.amount, Some(&sale.details));
+    if let Effect::RestoredSale(sale) = action.describe().effect {
+        return payment_refusal(view, &sale.report());
     }
 
-    let Some((name, amount, reference)) = command.as_settlement() else { return Ok(None) };
+    let Some((name, amount, reference)) = action.as_settlement() else { return Ok(None) };
     let Some(payment) = find_payment(view, step, name)? else { return Ok(None) };
     let content = EntryContent::Settlement { amount, reference: reference.clone() };
     let is_repeat = corrected_under(view, &payment.name)?.iter().any(|it| it.content == content);
@@ -76,13 +76,9 @@ pub(super) fn refusal<V: LedgerView>(
 /// The ids of a report are matched as in [`super::record_payment::find_recorded`].
 fn payment_refusal<V: LedgerView>(
     view: &V,
-    name: &PaymentName,
-    order: OrderId,
-    amount: Rupiah,
-    details: Option<&PaymentDetails>,
+    report: &PaymentReport,
 ) -> Result<Option<Refusal>, V::Error> {
-    let none = PaymentDetails::default();
-    let details = details.unwrap_or(&none);
+    let PaymentReport { ref name, order, amount, ref details } = *report;
     let is_repeat_of = |it: &CorrectedEntry| {
         // A gateway's own report of the payment may lack the fee.
         let fee = match it.content {

@@ -1,7 +1,7 @@
-//! `Drill`: decides a command against a drill's ledger, by the same rules as any other.
+//! Commands of a drill: decides an action against a drill's ledger, by the same rules as any other.
 
-use super::{Step, apply};
-use crate::command::Command;
+use super::Step;
+use crate::command::Action;
 use crate::decision::Decision;
 use crate::drill::DrillId;
 use crate::ledger::{Change, LedgerView};
@@ -11,11 +11,10 @@ pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     drill: DrillId,
-    command: &Command,
+    action: &Action,
 ) -> Result<Decision, V::Error> {
     let ledger = view.drill(drill)?;
-    let Decision { reply, mut changes } =
-        apply(&ledger, step.rules.level, step.place, step.now, command)?;
+    let Decision { reply, mut changes } = super::decide(&ledger, step, None, action)?;
     // Advance the drill ledger's clock, which must not be behind any of that ledger's records.
     if let Some(Change::Totals(totals)) =
         changes.iter_mut().find(|change| matches!(change, Change::Totals(_)))

@@ -8,7 +8,6 @@
 //! same command has already checked or computed. It never trusts a request or a stored record:
 //! requests get refusals, and [`super::invariants`] reports records that contradict each other.
 
-mod attributed;
 mod cancel_order;
 mod correct_entry;
 mod corrected_entries;
@@ -24,6 +23,7 @@ mod record_restore;
 mod recovery;
 mod refund;
 mod reverse_payment;
+mod rights;
 mod rotate_serial_key;
 mod set_policy;
 mod set_series_state;
@@ -31,16 +31,15 @@ mod skip_serials;
 mod stamping;
 mod void_order;
 
-use record_payment::Report;
-
 use super::caller::Caller;
-use super::command::Command;
+use super::command::{Action, Command};
 use super::decision::{Decision, Refusal};
 use super::ledger::{Change, LedgerView, payment_ids};
 use super::legacy::Rules;
 use super::level::FeatureLevel;
+use super::limits;
 use super::names::{LedgerTime, PaymentName, Place, SeriesCode, SettlementReference};
-use super::payment::{Payment, PaymentDetails};
+use super::payment::Payment;
 use super::policy::{Policy, PolicyTerms};
 use super::refund::failure::FailedTransfer;
 use super::refund::{RefundReason, Settlement};
@@ -59,34 +58,48 @@ pub fn apply<V: LedgerView>(
     now: LedgerTime,
     command: &Command,
 ) -> Result<Decision, V::Error> {
-    decide(view, Step { place, now, rules: Rules::at(level) }, None, command)
+    // Consensus never proposes a command above the level in force. If a history claims to have
+    // executed such a command, this refusal makes its replay fail.
+    if level < command.level() {
+        return Ok(Decision::refused(place, Refusal::LevelTooLow));
+    }
+    if let Some(refusal) = rights::refusal(view, command)? {
+        return Ok(Decision::refused(place, refusal));
+    }
+
+    let step = Step { place, now, rules: Rules::at(level) };
+    let action = &command.action;
+    if let Some(drill) = command.drill {
+        return drill::decide(view, step, drill, action);
+    }
+    let Some(caller) = command.caller else { return decide(view, step, None, action) };
+
+    // Drop the credential id. Rules and records treat all credentials with the same name as one
+    // person.
+    let caller = &caller.with_credential_id(None);
+    let decision = decide(view, step, Some(caller), action)?;
+    refund::approval::require(view, step, caller, action, decision)
 }
 
-/// Decides a command. If there is a `caller`, its rights are already checked.
+/// Decides an action in the ledger that `view` shows. The `caller`'s rights are already checked.
 fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     caller: Option<&Caller>,
-    command: &Command,
+    action: &Action,
 ) -> Result<Decision, V::Error> {
-    let place = step.place;
-    // Consensus never proposes a command above the level in force. If a history claims to have
-    // executed such a command, this refusal makes its replay fail.
-    if step.rules.level < command.level() {
-        return Ok(Decision::refused(place, Refusal::LevelTooLow));
-    }
     if step.rules.holds_commands_after_restore()
-        && let Some(refusal) = recovery::refusal(view, command)?
+        && let Some(refusal) = recovery::refusal(view, action)?
     {
-        return Ok(Decision::refused(place, refusal));
+        return Ok(Decision::refused(step.place, refusal));
     }
 
-    let decision = dispatch(view, step, caller, command)?;
+    let decision = dispatch(view, step, caller, action)?;
     if step.rules.refuses_corrected_entries()
         && !decision.changes.is_empty()
-        && let Some(refusal) = corrected_entries::refusal(view, step, command)?
+        && let Some(refusal) = corrected_entries::refusal(view, step, action)?
     {
-        return Ok(Decision::refused(place, refusal));
+        return Ok(Decision::refused(step.place, refusal));
     }
     Ok(decision)
 }
@@ -95,85 +108,59 @@ fn dispatch<V: LedgerView>(
     view: &V,
     step: Step,
     caller: Option<&Caller>,
-    command: &Command,
+    action: &Action,
 ) -> Result<Decision, V::Error> {
-    match command {
-        Command::OpenSeries(terms) => open_series::decide(view, step, terms),
-        Command::SetSeriesState(change) => set_series_state::decide(view, step, *change),
-        Command::PlaceOrder { order, account, series, quantity } => {
+    match action {
+        Action::OpenSeries(terms) => open_series::decide(view, step, terms),
+        Action::SetSeriesState(change) => set_series_state::decide(view, step, *change),
+        Action::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
+        Action::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
+
+        Action::PlaceOrder { order, account, series, quantity } => {
             place_order::decide(view, step, caller, *order, account, *series, *quantity)
         }
-        Command::RecordPayment { payment, order, amount } => record_payment::decide(
-            view,
-            step,
-            &Report {
-                name: payment,
-                order: *order,
-                amount: *amount,
-                details: &PaymentDetails::default(),
-            },
-        ),
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            record_payment::decide(
-                view,
-                step,
-                &Report { name: payment, order: *order, amount: *amount, details },
-            )
-        }
-        Command::ReversePayment { payment, reference, kind, amount } => {
-            reverse_payment::decide(view, step, payment, reference, *kind, *amount)
-        }
-        Command::CorrectEntry { payment, entry, reason } => {
-            correct_entry::decide(view, step, payment, *entry, reason)
-        }
-        Command::AllowEntry { payment, entry } => {
-            corrected_entries::allow(view, step, payment, *entry)
-        }
-        Command::CancelOrder { order } => cancel_order::decide(view, step, *order),
-        Command::VoidOrder { order } => {
-            void_order::decide(view, step, *order, None, RefundReason::Void)
-        }
-        Command::VoidForSellerFault { order } => {
-            void_order::decide(view, step, *order, None, RefundReason::SellerFault)
-        }
-        Command::VoidPaidOrder { order, paid_by, is_seller_fault } => {
+        Action::CancelOrder { order } => cancel_order::decide(view, step, *order),
+        Action::VoidOrder { order, paid_by, is_seller_fault } => {
             let reason =
                 if *is_seller_fault { RefundReason::SellerFault } else { RefundReason::Void };
-            void_order::decide(view, step, *order, Some(paid_by), reason)
+            void_order::decide(view, step, *order, paid_by.as_ref(), reason)
         }
-        Command::StampDocument { order, document } => {
-            stamping::from_order::decide(view, step, *order, *document, None)
+        Action::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
+        Action::HoldOrders { order, for_ms } => hold_orders::decide(view, step, *order, *for_ms),
+        Action::SetPolicy(terms) => set_policy::decide(view, step, *terms),
+
+        Action::RecordPayment(report) => record_payment::decide(view, step, report),
+        Action::ReversePayment { payment, reference, kind, amount } => {
+            reverse_payment::decide(view, step, payment, reference, *kind, *amount)
         }
-        Command::StampFromAccount { account, document } => {
-            stamping::from_account::decide(view, step, account, *document, None)
+        Action::CorrectEntry { payment, entry, reason } => {
+            correct_entry::decide(view, step, payment, *entry, reason)
         }
-        Command::Document(command) => stamping::decide(view, step, command),
-        Command::SettleRefund { payment, amount, reference } => {
+        Action::AllowEntry { payment, entry } => {
+            corrected_entries::allow(view, step, payment, *entry)
+        }
+
+        Action::SettleRefund { payment, amount, reference } => {
             refund::settle::decide(view, step, caller, payment, *amount, reference)
         }
-        Command::SetPolicy(terms) => set_policy::decide(view, step, *terms),
-        Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
-        Command::HoldOrders { order, for_ms } => hold_orders::decide(view, step, *order, *for_ms),
-        Command::RecordRestore { old_cluster, at_ms } => {
+        Action::Refund(command) => refund::decide(view, step, caller, command),
+        Action::SetRefundPolicy(policy) => {
+            Ok(refund::set_policy(view.totals()?, step, caller, *policy))
+        }
+
+        Action::StampDocument { source, document, reference } => {
+            stamping::decide(view, step, source, *document, *reference)
+        }
+        Action::RecordSeal(sealed) => {
+            stamping::record_seal::decide(view, step, *sealed, limits::SEALS_MAX)
+        }
+
+        Action::Portal(command) => portal::decide(view, step, command),
+
+        Action::RecordRestore { old_cluster, at_ms } => {
             record_restore::decide(view, step, *old_cluster, *at_ms)
         }
-        Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
-        Command::Attributed(attributed) => {
-            let (caller, action) = &**attributed;
-            if let Some(refusal) = attributed::refusal(view, caller, action)? {
-                return Ok(Decision::refused(step.place, refusal));
-            }
-            // Drop the credential id. Rules and records treat all credentials with the same name as
-            // one person.
-            let caller = &caller.with_credential_id(None);
-            let decision = decide(view, step, Some(caller), action)?;
-            refund::approval::require(view, step, caller, action, decision)
-        }
-        Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
-        Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
-        Command::Recovery(command) => recovery::decide(view, step, caller, command),
-        Command::Refund(command) => refund::decide(view, step, caller, command),
-        Command::Portal(command) => portal::decide(view, step, command),
+        Action::Recovery(command) => recovery::decide(view, step, caller, command),
     }
 }
 

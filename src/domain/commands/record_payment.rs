@@ -12,25 +12,16 @@ use crate::decision::{Decision, Outcome, Refusal};
 use crate::ledger::{Change, LedgerView, payment_ids};
 use crate::names::{OrderId, PaymentId, PaymentName, Quantity, Rupiah};
 use crate::order::{Issue, Order, OrderState};
-use crate::payment::{Payment, PaymentDetails, PaymentOutcome};
+use crate::payment::{Payment, PaymentDetails, PaymentOutcome, PaymentReport};
 use crate::planted;
 use crate::recovery::Recovery;
 use crate::refund::{Refund, RefundReason};
 use crate::series::{SerialRange, Series, SeriesState};
 
-/// A payment as its gateway reports it.
-#[derive(Clone, Copy)]
-pub(super) struct Report<'a> {
-    pub(super) name: &'a PaymentName,
-    pub(super) order: OrderId,
-    pub(super) amount: Rupiah,
-    pub(super) details: &'a PaymentDetails,
-}
-
 pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
-    report: &Report<'_>,
+    report: &PaymentReport,
 ) -> Result<Decision, V::Error> {
     let Some(known) = find_recorded(view, step, report)? else {
         return record_new(view, step, report, None);
@@ -47,10 +38,10 @@ pub(super) fn decide<V: LedgerView>(
 pub(super) fn record_new<V: LedgerView>(
     view: &V,
     step: Step,
-    report: &Report<'_>,
+    report: &PaymentReport,
     lost: Option<SerialRange>,
 ) -> Result<Decision, V::Error> {
-    let Report { name, order, amount, details } = *report;
+    let PaymentReport { ref name, order, amount, ref details } = *report;
     let step = Step { now: planted::payment_time(step.now), ..step };
 
     let mut totals = view.totals()?;
@@ -140,9 +131,9 @@ fn take_serials(series: &mut Series, quantity: Quantity, lost: Option<SerialRang
 pub(super) fn find_recorded<V: LedgerView>(
     view: &V,
     step: Step,
-    report: &Report<'_>,
+    report: &PaymentReport,
 ) -> Result<Option<Payment>, V::Error> {
-    let Report { name, order, details, .. } = *report;
+    let PaymentReport { name, order, details, .. } = report;
     if let Some(recorded) = find_payment(view, step, name)? {
         return Ok(Some(recorded));
     }
@@ -157,7 +148,7 @@ pub(super) fn find_recorded<V: LedgerView>(
     // payment was recorded under that id, and for the same order.
     for id in &details.other_ids {
         let recorded = payment_ids::recorded_as(view, &name.with_id(id.clone()))?;
-        if let Some(recorded) = recorded.filter(|recorded| recorded.order == order) {
+        if let Some(recorded) = recorded.filter(|recorded| recorded.order == *order) {
             return Ok(Some(recorded));
         }
     }
@@ -172,13 +163,12 @@ fn unused_ids<V: LedgerView>(
     details: &PaymentDetails,
 ) -> Result<Vec<PaymentId>, V::Error> {
     let mut unused = Vec::new();
-    let given = || details.exclusive_id.iter().chain(&details.other_ids);
     let implied = once(&name.payment_id)
-        .chain(given())
+        .chain(details.further_ids())
         .filter(|_| step.rules.adds_implied_aliases())
         .filter_map(|id| payment_ids::implied_alias(name, id));
 
-    for id in given().cloned().chain(implied) {
+    for id in details.further_ids().cloned().chain(implied) {
         if id != name.payment_id
             && !unused.contains(&id)
             && payment_ids::find(view, &name.with_id(id.clone()))?.is_none()

@@ -1,5 +1,5 @@
-//! `VoidOrder` and `VoidForSellerFault`: return a whole issued order, before any of its stamps is
-//! used. The serial numbers are void permanently.
+//! `VoidOrder`: returns a whole issued order, before any of its stamps is used. The serial numbers
+//! are void permanently.
 //!
 //! A buyer's void must be within the policy's window. The policy's share of the price becomes a
 //! refund due, and the rest is held. A void for the seller's fault has no window, and refunds the

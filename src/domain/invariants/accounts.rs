@@ -1,6 +1,6 @@
 //! Invariants of the indexes by account: each look-up must agree with the records.
 //!
-//! The state digest does not cover indexes, yet the result of `StampFromAccount` depends on them.
+//! The state digest does not cover indexes, yet a stamping from an account depends on them.
 //! So they need this separate check.
 
 use std::collections::BTreeMap;

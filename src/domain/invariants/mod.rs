@@ -110,9 +110,10 @@ mod fixture {
     use super::findings::Predicate;
     use super::{Violation, check_across_orders, check_each_order};
     use crate::series::SeriesTerms;
+    use crate::stamping::StampSource;
     use crate::{
-        AccountId, Change, Command, DocumentDigest, FeatureLevel, Gateway, LedgerTime,
-        MemoryLedger, Order, OrderId, Payment, PaymentId, PaymentName, Place, Quantity, Rupiah,
+        AccountId, Action, Change, DocumentDigest, FeatureLevel, Gateway, LedgerTime, MemoryLedger,
+        Order, OrderId, Payment, PaymentId, PaymentName, PaymentReport, Place, Quantity, Rupiah,
         SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
     };
 
@@ -147,20 +148,18 @@ mod fixture {
             SeriesTerms::new(series(), first_number, 20, 10_000, 1_000, [7; 8]).expect("valid");
         let account = AccountId::new("a").expect("valid");
         let quantity = Quantity::new(3).expect("valid");
-        let place = |order| Command::PlaceOrder {
+        let place = |order| Action::PlaceOrder {
             order,
             account: account.clone(),
             series: series(),
             quantity,
         };
-        let pay = |id, order, idr| Command::RecordPayment {
-            payment: payment(id),
-            order,
-            amount: Rupiah::from_idr(idr),
+        let pay = |id, order, idr| {
+            Action::RecordPayment(PaymentReport::new(payment(id), order, Rupiah::from_idr(idr)))
         };
         let reference = SettlementReference::new("t1").expect("valid");
         let script = [
-            (0, Command::OpenSeries(terms)),
+            (0, Action::OpenSeries(terms)),
             (1_000, place(EXPIRED)),
             (1_000, place(ISSUED)),
             (1_000, place(ALSO_ISSUED)),
@@ -168,18 +167,25 @@ mod fixture {
             (1_500, pay("p1", ISSUED, 30_000)),
             (1_500, pay("p2", ALSO_ISSUED, 30_000)),
             (1_600, pay("p3", ISSUED, 30_000)),
-            (1_700, Command::CancelOrder { order: CANCELLED }),
-            (4_000, Command::ExpireOrders { limit: 10 }),
+            (1_700, Action::CancelOrder { order: CANCELLED }),
+            (4_000, Action::ExpireOrders { limit: 10 }),
             (4_000, place(AWAITING)),
             (4_100, pay("p4", AWAITING, 29_999)),
             // Placed last, so that the other orders keep their stamp numbers.
             (4_200, place(VOIDED)),
             (4_300, pay("p5", VOIDED, 30_000)),
-            (4_400, Command::VoidOrder { order: VOIDED }),
-            (4_500, Command::StampDocument { order: ALSO_ISSUED, document: DOCUMENT }),
+            (4_400, Action::VoidOrder { order: VOIDED, paid_by: None, is_seller_fault: false }),
+            (
+                4_500,
+                Action::StampDocument {
+                    source: StampSource::Order(ALSO_ISSUED),
+                    document: DOCUMENT,
+                    reference: None,
+                },
+            ),
             (
                 4_600,
-                Command::SettleRefund {
+                Action::SettleRefund {
                     payment: payment("p3"),
                     amount: Rupiah::from_idr(30_000),
                     reference,
@@ -187,10 +193,10 @@ mod fixture {
             ),
         ];
         let mut ledger = MemoryLedger::default();
-        for (log_index, (at, command)) in (1..).zip(script) {
+        for (log_index, (at, action)) in (1..).zip(script) {
             let Ok((now, clock)) = clamp_time(&ledger, LedgerTime(at));
             ledger.absorb_all(clock);
-            ledger.run(log_index, now, &command);
+            ledger.run(log_index, now, action);
         }
         ledger
     }
@@ -200,10 +206,10 @@ mod fixture {
             changes.into_iter().for_each(|change| self.absorb(change));
         }
 
-        /// Applies a command, which must change the ledger.
-        pub(super) fn run(&mut self, log_index: u64, now: LedgerTime, command: &Command) {
+        /// Applies an action, which must change the ledger.
+        pub(super) fn run(&mut self, log_index: u64, now: LedgerTime, action: Action) {
             let place = Place { log_index, offset: 0 };
-            let Ok(decision) = apply(&*self, FeatureLevel::LATEST, place, now, command);
+            let Ok(decision) = apply(&*self, FeatureLevel::LATEST, place, now, &action.into());
             assert!(!decision.changes.is_empty(), "{decision:?}");
             self.absorb_all(decision.changes);
         }

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
     use crate::ledger::MemoryLedger;
     use crate::{
-        Change, Command, CorrectionReason, LedgerTime, ReversedAmount, Rupiah, SettlementReference,
+        Action, Change, CorrectionReason, LedgerTime, ReversedAmount, Rupiah, SettlementReference,
     };
 
     fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -140,20 +140,20 @@ mod tests {
     /// The fixture, after a partial reversal of p1 and p4 and a correction of p2.
     fn undone() -> MemoryLedger {
         let mut ledger = clean();
-        let reverse = |id| Command::ReversePayment {
+        let reverse = |id| Action::ReversePayment {
             payment: payment(id),
             reference: SettlementReference::new("r1").expect("valid"),
             kind: ReversalKind::Chargeback,
             amount: ReversedAmount::Part(Rupiah::from_idr(15_000)),
         };
         let entry = ledger.peek::<Payment>(&payment("p2")).expect("in the fixture").recorded;
-        let correct = Command::CorrectEntry {
+        let correct = Action::CorrectEntry {
             payment: payment("p2"),
             entry,
             reason: CorrectionReason::new("typo").expect("valid"),
         };
         for (log_index, command) in (90..).zip([reverse("p1"), reverse("p4"), correct]) {
-            ledger.run(log_index, LedgerTime(2_600), &command);
+            ledger.run(log_index, LedgerTime(2_600), command);
         }
         ledger
     }

@@ -17,6 +17,7 @@ use super::names::{
     checked_range,
 };
 use super::series::SerialRange;
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::refund::failure::FailedTransfer;
 
@@ -108,6 +109,23 @@ impl Payment {
     }
 }
 
+/// A payment as its gateway or a clerk reports it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PaymentReport {
+    pub name: PaymentName,
+    pub order: OrderId,
+    /// What the buyer paid, including the fee.
+    pub amount: Rupiah,
+    pub details: PaymentDetails,
+}
+
+impl PaymentReport {
+    /// Returns a report without details.
+    pub fn new(name: PaymentName, order: OrderId, amount: Rupiah) -> Self {
+        Self { name, order, amount, details: PaymentDetails::default() }
+    }
+}
+
 /// What a gateway reports about a payment besides its id, order and amount.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PaymentDetails {
@@ -123,6 +141,27 @@ pub struct PaymentDetails {
 }
 
 impl PaymentDetails {
+    pub const fn is_empty(&self) -> bool {
+        let Self { fee, other_ids, exclusive_id, method } = self;
+        fee.as_idr() == 0 && other_ids.is_empty() && exclusive_id.is_none() && method.is_none()
+    }
+
+    /// The lowest feature level whose log can hold these details.
+    pub(crate) const fn level(&self) -> FeatureLevel {
+        if self.method.is_some() {
+            FeatureLevel::TWO
+        } else if self.is_empty() {
+            FeatureLevel::BASE
+        } else {
+            FeatureLevel::ONE
+        }
+    }
+
+    /// The ids that the payment has besides its own.
+    pub fn further_ids(&self) -> impl Iterator<Item = &PaymentId> {
+        self.exclusive_id.iter().chain(&self.other_ids)
+    }
+
     /// Checks the limits, for a payment of `amount`.
     ///
     /// # Errors

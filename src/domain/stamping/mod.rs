@@ -1,16 +1,24 @@
 //! Stampings (*pembubuhan*): the permanent binding of a serial number to a document's digest.
 
-pub mod command;
 pub mod recovery;
 pub mod reference;
 pub mod seal;
 
-pub use command::{DocumentCommand, StampSource};
 pub use recovery::{SerialOrigin, StampingRecovery};
 pub use reference::DocumentRef;
 pub use seal::{Seal, SealedFile, Seals};
 
-use super::names::{DocumentDigest, LedgerTime, OrderId, Place, SeriesCode, StampNumber};
+use super::names::{
+    AccountId, DocumentDigest, LedgerTime, OrderId, Place, SeriesCode, StampNumber,
+};
+
+/// What a stamp is taken from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StampSource {
+    Order(OrderId),
+    /// The account's oldest order that has an unused stamp.
+    Account(AccountId),
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stamping {

@@ -40,13 +40,13 @@ use serde::Deserialize;
 use serde_json::Value;
 use sha2::{Digest, Sha512};
 use stampede_domain::payment::method::PaymentMethod;
-use stampede_domain::{Command, OrderId, PaymentDetails, PaymentId, ReversalKind, Rupiah};
+use stampede_domain::{OrderId, PaymentDetails, PaymentId, PaymentReport, ReversalKind, Rupiah};
 use stampede_input::gateway::{UUID_CHARS, midtrans_method, parse_extended_order};
 pub(super) use status::{ChargeStatus, Confirmed};
 use uuid::Uuid;
 
 use super::fields::{
-    Field, charge_of, check_currency, order_of, parse, record_payment, whole_rupiah,
+    Field, charge_of, check_currency, order_of, parse, payment_report, whole_rupiah,
 };
 use super::{
     ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source,
@@ -218,8 +218,8 @@ pub fn read(
         _ if moves_no_money => ReportedStatus::NotYet,
         Meaning::Paid => {
             let gross = Field { name: "gross_amount", text: &signed.gross_amount };
-            let command = record_charge(order_id, gross, status.currency.as_deref(), foreign);
-            ReportedStatus::Paid(command.map_err(|why| charge.unusable(why, &about))?)
+            let report = charge_report(order_id, gross, status.currency.as_deref(), foreign);
+            ReportedStatus::Paid(report.map_err(|why| charge.unusable(why, &about))?)
         }
         Meaning::Other(reported) => reported,
     };
@@ -236,17 +236,17 @@ pub fn read(
     Ok(Notification { about, told: reported, charge: Some(charge), extends, details, reversal })
 }
 
-/// Returns the command that records a paid charge under the merchant's id.
-fn record_charge(
+/// Returns the report of a paid charge under the merchant's id.
+fn charge_report(
     order_id: Field<'_>,
     gross: Field<'_>,
     currency: Option<&str>,
     foreign: &ForeignIds,
-) -> Result<Command, Rejected> {
+) -> Result<PaymentReport, Rejected> {
     check_currency(currency)?;
     let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id)?;
     let order = order_of(Source::Midtrans, foreign, order_id)?;
-    record_payment(payment, order, gross)
+    payment_report(payment, order, gross)
 }
 
 /// Whether `id` has the form of a transaction's id: a UUID, or `A…ID` for DANA and BI-SNAP.
@@ -432,7 +432,7 @@ mod tests {
             r#","transaction_status":"capture","fraud_status":"accept""#,
         ] {
             let notice = read(&body("200", SIGNATURE, rest), &keys()).unwrap();
-            let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) =
+            let ReportedStatus::Paid(PaymentReport { name: payment, order, amount, .. }) =
                 notice.told
             else {
                 panic!("{rest} is paid: {notice:?}");

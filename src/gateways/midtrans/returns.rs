@@ -21,7 +21,7 @@ use serde_json::Value;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::attempt_of_key;
 use stampede_domain::{
-    Command, Payment, PaymentName, Reversal, ReversalKind, ReversedAmount, Rupiah,
+    Action, Command, Payment, PaymentName, Reversal, ReversalKind, ReversedAmount, Rupiah,
     SettlementReference,
 };
 
@@ -269,11 +269,13 @@ impl Returned {
         books: &Books<'_>,
         renewed: Option<SettlementReference>,
     ) -> Option<Vec<Command>> {
-        let reverse = |reference, kind, amount| Command::ReversePayment {
-            payment: books.address.clone(),
-            reference,
-            kind,
-            amount,
+        let reverse = |reference, kind, amount| {
+            Command::new(Action::ReversePayment {
+                payment: books.address.clone(),
+                reference,
+                kind,
+                amount,
+            })
         };
         let waits = |listed: &Listed| books.has_refund_due && !listed.is_confirmed;
         let Some(entries) = self.entries(books.name, books.gross) else {

@@ -33,8 +33,8 @@ use x509_parser::public_key::PublicKey;
 
 use super::returns::{Listed, Returned};
 use super::{
-    Charge, ChargeSource, ChargeStatus, Confirmed, EVERY_METHOD, amount_of, has_transaction_form,
-    record_charge, rupiah,
+    Charge, ChargeSource, ChargeStatus, Confirmed, EVERY_METHOD, amount_of, charge_report,
+    has_transaction_form, rupiah,
 };
 use crate::fields::{Field, charge_of, check_currency, order_of, parse};
 use crate::limits::{GATEWAY_SECRETS_MAX, SNAP_KEY_BITS};
@@ -257,8 +257,8 @@ pub(crate) fn read(
     let words = |name: &str| format!("{name} with the SNAP status {code}");
     let reported = match code {
         "00" => {
-            let command = record_charge(form.order, form.amount, form.currency, foreign);
-            ReportedStatus::Paid(command.map_err(|why| charge.unusable(why, &about))?)
+            let report = charge_report(form.order, form.amount, form.currency, foreign);
+            ReportedStatus::Paid(report.map_err(|why| charge.unusable(why, &about))?)
         }
         "01" | "02" | "03" => ReportedStatus::NotYet,
         "04" => ReportedStatus::Reversed(words("a refund")),

@@ -29,11 +29,11 @@ pub(super) mod transfers;
 
 use serde::Deserialize;
 use serde_json::Value;
-use stampede_domain::{Command, OrderId, PaymentDetails, PaymentName};
+use stampede_domain::{OrderId, PaymentDetails, PaymentName, PaymentReport};
 use stampede_input::gateway::{UUID_CHARS, parse_extended_order, parse_own_order};
 
 use super::fields::{
-    Field, charge_of, check_currency, number_as_text, order_of, parse, payment_of, record_payment,
+    Field, charge_of, check_currency, number_as_text, order_of, parse, payment_of, payment_report,
     whole_rupiah,
 };
 use super::{
@@ -194,21 +194,20 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
     let reported = match form.stage {
         _ if is_sample => ReportedStatus::NotYet,
         Stage::Paid => ReportedStatus::Paid(
-            form.command(foreign).map_err(|why| why.authenticated(about.clone()))?,
+            form.report(foreign).map_err(|why| why.authenticated(about.clone()))?,
         ),
         Stage::Other(reported) => reported,
     };
-    let details =
-        if let ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) = &reported {
-            let method =
-                details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
-            PaymentDetails {
-                method,
-                ..details::payment_details(fields, payment, *amount, order, foreign)
-            }
-        } else {
-            PaymentDetails::default()
-        };
+    let details = if let ReportedStatus::Paid(report) = &reported {
+        let method =
+            details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
+        PaymentDetails {
+            method,
+            ..details::payment_details(fields, &report.name, report.amount, order, foreign)
+        }
+    } else {
+        PaymentDetails::default()
+    };
     let reversal = if let ReportedStatus::Reversed(_) = reported {
         event.and_then(|event| details::reversal(event, fields, order, foreign))
     } else {
@@ -269,12 +268,12 @@ impl Parsed<'_> {
         NotificationIds { payment: self.payment(foreign).ok(), order, transaction: None }
     }
 
-    fn command(self, foreign: &ForeignIds) -> Result<Command, Rejected> {
+    fn report(self, foreign: &ForeignIds) -> Result<PaymentReport, Rejected> {
         check_currency(self.currency)?;
         let payment = self.payment(foreign)?;
         let order = self.order(foreign)?;
         let (name, amount) = self.amount;
-        record_payment(payment, order, Field { name, text: &amount? })
+        payment_report(payment, order, Field { name, text: &amount? })
     }
 }
 
@@ -482,8 +481,8 @@ mod tests {
 
     fn paid(body: &Value) -> (String, String, u64) {
         match reported(body) {
-            ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) => {
-                (payment.to_string(), order.to_string(), amount.as_idr())
+            ReportedStatus::Paid(PaymentReport { name, order, amount, .. }) => {
+                (name.to_string(), order.to_string(), amount.as_idr())
             }
             other => panic!("{body}: {other:?}"),
         }

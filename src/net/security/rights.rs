@@ -7,7 +7,7 @@ use rustls::pki_types::CertificateDer;
 use stampede_base::clock;
 use stampede_consensus::MemberError;
 use stampede_domain::caller::CredentialId;
-use stampede_domain::{AccountId, Caller, Command, DrillId, Role};
+use stampede_domain::{AccountId, Action, Caller, Command, DrillId, Role};
 
 use super::access::Policy;
 use super::certificate::{Certificate, Holder};
@@ -110,17 +110,15 @@ impl Rights {
             let is_portal = caller.role == Role::Portal;
             let is_gateway = caller.role == Role::Gateway;
             let name = caller.name();
-            return Err(match &command {
-                Command::PlaceOrder { .. } if is_portal => {
-                    identified.deny_account("order only for")
-                }
-                _ if is_portal && command.as_stamp().is_some() => {
+            return Err(match &command.action {
+                Action::PlaceOrder { .. } if is_portal => identified.deny_account("order only for"),
+                Action::StampDocument { .. } if is_portal => {
                     identified.deny_account("stamp only from")
                 }
-                _ if is_gateway && command.as_payment().is_some() => {
+                Action::RecordPayment(_) if is_gateway => {
                     identified.deny(&format!("only record payments of the gateway {name}"))
                 }
-                Command::ReversePayment { .. } | Command::Refund(_) if is_gateway => {
+                Action::ReversePayment { .. } | Action::Refund(_) if is_gateway => {
                     identified.deny(&format!("do this only for payments of the gateway {name}"))
                 }
                 _ => identified.deny("not give this command"),

@@ -3,7 +3,7 @@
 use serde_json::json;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::{Command, OrderId};
+use stampede_domain::{Command, OrderId, PaymentReport};
 
 use super::shop::{ROUND_MS, Shop};
 use crate::machine::Action;
@@ -15,14 +15,14 @@ async fn void_during_the_look_up_does_not_leave_the_refund_to_a_clerk() {
     shop.sell(2, "midtrans", PaymentMethod::Card);
     let order = OrderId::parse(ORDER).unwrap();
     shop.payment = payment("midtrans", &["py-2"]).name;
-    shop.apply(&Command::RecordPayment { payment: shop.payment.clone(), order, amount: AMOUNT });
+    shop.apply(&Command::from(PaymentReport::new(shop.payment.clone(), order, AMOUNT)));
     shop.state().now.0 += ROUND_MS;
     // Any entry moves the ledger's time past the status lag.
-    shop.apply(&Command::RecordPayment {
-        payment: payment("midtrans", &["py-3"]).name,
+    shop.apply(&Command::from(PaymentReport::new(
+        payment("midtrans", &["py-3"]).name,
         order,
-        amount: AMOUNT,
-    });
+        AMOUNT,
+    )));
     let records = shop.records().await;
     let dry_run = Action::Explain(Obstacle::DryRun);
     let check = || shop.refunder.check_before_paying(&records, dry_run.clone());
@@ -31,6 +31,10 @@ async fn void_during_the_look_up_does_not_leave_the_refund_to_a_clerk() {
     shop.gateways().respond("POST /refund", &json!({"refund_key": "first"}));
     assert_eq!(check().await.unwrap(), Action::Explain(Obstacle::BooksDiffer));
 
-    shop.apply(&Command::VoidForSellerFault { order });
+    shop.apply(&Command::new(stampede_domain::Action::VoidOrder {
+        order,
+        paid_by: None,
+        is_seller_fault: true,
+    }));
     assert_eq!(check().await.unwrap(), Action::Explain(Obstacle::StatusLagging));
 }

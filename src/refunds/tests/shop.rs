@@ -7,15 +7,14 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use stampede_api::handler::Handler;
 use stampede_consensus::Consistency;
 use stampede_domain::payment::method::PaymentMethod;
-use stampede_domain::refund::command::RefundCommand;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundStatus};
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, OrderId, Outcome, PaymentDetails, PaymentName, Quantity, Rupiah,
-    SeriesCode, StampNumber,
+    AccountId, Action, Command, OrderId, Outcome, PaymentDetails, PaymentName, PaymentReport,
+    Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use stampede_gateways::{Secret, Secrets};
 use stampede_net::errors::Reason;
@@ -78,7 +77,7 @@ impl Shop {
         let first = StampNumber::new(1).unwrap();
         let key_check = self.refunder.handler.key_check();
         let terms = SeriesTerms::new(series, first, 10, 10_000, 60_000, key_check).unwrap();
-        self.apply(&Command::OpenSeries(terms));
+        self.apply(&Command::new(Action::OpenSeries(terms)));
 
         let policy = RefundPolicy {
             version: 1,
@@ -88,16 +87,16 @@ impl Shop {
             daily_cap: Rupiah::from_idr(1_000_000),
             ..RefundPolicy::default()
         };
-        self.apply(&RefundCommand::SetPolicy(policy).into());
+        self.apply(&Action::SetRefundPolicy(policy).into());
 
         let order = OrderId::parse(ORDER).unwrap();
         let account = AccountId::new("shop.buyer").unwrap();
         let quantity = Quantity::new(stamps).unwrap();
-        self.apply(&Command::PlaceOrder { order, account, series, quantity });
+        self.apply(&Command::new(Action::PlaceOrder { order, account, series, quantity }));
 
         let payment = self.payment.clone();
-        let details = PaymentDetails { method: Some(method), ..PaymentDetails::default() }.into();
-        self.apply(&Command::RecordDetailedPayment { payment, order, amount: AMOUNT, details });
+        let details = PaymentDetails { method: Some(method), ..PaymentDetails::default() };
+        self.apply(&Command::from(PaymentReport { name: payment, order, amount: AMOUNT, details }));
     }
 
     pub(super) fn apply(&self, command: &Command) {

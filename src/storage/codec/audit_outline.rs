@@ -111,10 +111,10 @@ fn is_frequent(mut command: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile, StampSource};
+    use stampede_domain::stamping::{DocumentRef, SealedFile, StampSource};
     use stampede_domain::{
-        AccountId, DocumentDigest, OrderId, Outcome, PaymentDetails, Place, Quantity, Rupiah,
-        SeriesCode, StampNumber,
+        AccountId, Action, DocumentDigest, OrderId, Outcome, PaymentDetails, PaymentReport, Place,
+        Quantity, Rupiah, SeriesCode, StampNumber,
     };
 
     use super::*;
@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn one_command_is_decoded_without_the_others() {
-        let command = Command::CancelOrder { order: OrderId::from_bytes([7; 16]) };
+        let command = Command::new(Action::CancelOrder { order: OrderId::from_bytes([7; 16]) });
         let place = Place { log_index: 9, offset: 1 };
         let reply = Reply { place, replayed: false, outcome: Outcome::OrderCancelled };
         // An empty command is invalid, so decoding it fails.
@@ -146,38 +146,35 @@ mod tests {
     }
 
     /// Returns every form of the commands in [`FREQUENT_COMMANDS`].
-    fn frequent_commands() -> Vec<Command> {
+    fn frequent_actions() -> Vec<Action> {
         let order = OrderId::from_bytes([7; 16]);
         let account = AccountId::new("ani").unwrap();
         let series = SeriesCode::new("AAA").unwrap();
         let quantity = Quantity::new(1).unwrap();
-        let payment = payment_name(WHAT, "xendit", "p-1").unwrap();
+        let name = payment_name(WHAT, "xendit", "p-1").unwrap();
         let amount = Rupiah::from_idr(10_000);
         let details = PaymentDetails { fee: Rupiah::from_idr(1), ..PaymentDetails::default() };
         let document = DocumentDigest::from_bytes([1; 32]);
         let number = StampNumber::new(0).unwrap();
-        let stamp = |source| {
-            let reference = DocumentRef::new("invoice-1").unwrap();
-            Command::from(DocumentCommand::Stamp { source, document, reference })
-        };
+        let reference = DocumentRef::new("invoice-1").ok();
+        let stamp = |source, reference| Action::StampDocument { source, document, reference };
         vec![
-            Command::PlaceOrder { order, account: account.clone(), series, quantity },
-            Command::RecordPayment { payment: payment.clone(), order, amount },
-            Command::record_payment(payment, order, amount, details),
-            Command::StampDocument { order, document },
-            Command::StampFromAccount { account: account.clone(), document },
-            stamp(StampSource::Order(order)),
-            stamp(StampSource::Account(account)),
-            DocumentCommand::RecordSeal(SealedFile { series, number, document, file: document })
-                .into(),
+            Action::PlaceOrder { order, account: account.clone(), series, quantity },
+            Action::RecordPayment(PaymentReport::new(name.clone(), order, amount)),
+            Action::RecordPayment(PaymentReport { name, order, amount, details }),
+            stamp(StampSource::Order(order), None),
+            stamp(StampSource::Account(account.clone()), None),
+            stamp(StampSource::Order(order), reference),
+            stamp(StampSource::Account(account), reference),
+            Action::RecordSeal(SealedFile { series, number, document, file: document }),
         ]
     }
 
     #[test]
-    fn skipped_commands_have_no_reference_and_are_recognized_in_wrappers() {
+    fn skipped_commands_have_no_reference_and_are_recognized_with_caller_and_drill() {
         let mut fields = Vec::new();
-        for command in frequent_commands() {
-            assert!(command.describe().reference.is_none(), "{command:?}");
+        for command in frequent_actions().into_iter().map(Command::new) {
+            assert!(command.action.describe().reference.is_none(), "{command:?}");
             let plain = command_to_proto(&command);
             fields.push(decode_key(&mut plain.encode_to_vec().as_slice()).unwrap().0);
 

@@ -1,19 +1,19 @@
 //! Encoding of commands, for log entries and for proposals forwarded between peers.
 
 use stampede_domain::series::{Origin, SeriesTerms};
-use stampede_domain::stamping::DocumentCommand;
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, DrillId, OrderId, PaymentDetails, PaymentId, PaymentName, PolicyTerms,
-    Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
-    limits,
+    AccountId, Action, Command, DrillId, OrderId, PaymentDetails, PaymentId, PaymentName,
+    PaymentReport, PolicyTerms, Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode,
+    SettlementReference, StampNumber, limits,
 };
 
 use super::access::{caller_from_proto, caller_to_proto};
 use super::correction::{request_from_proto, request_to_proto};
 use super::payment::{method, method_name, payment_ids, reversal_kind};
 use super::{
-    checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes,
-    payment_name, required, series_state,
+    checked, corrupt, document, fixed_bytes, order_id, order_id_bytes, payment_name, portal,
+    recovery, refund_command, required, series_state, stamping,
 };
 use crate::proto::command::Command as Kind;
 use crate::proto::reverse_payment::Amount;
@@ -21,12 +21,21 @@ use crate::{StorageError, proto};
 
 #[must_use]
 pub fn command_to_proto(command: &Command) -> proto::Command {
-    let kind = match command {
-        Command::OpenSeries(terms) => Kind::OpenSeries(terms_to_proto(terms)),
-        Command::SetSeriesState(change) => {
+    proto::Command {
+        command: Some(action_to_proto(&command.action)),
+        caller: command.caller.as_ref().map(caller_to_proto),
+        drill_id: command.drill.map_or(0, DrillId::get),
+    }
+}
+
+/// An action takes the oldest message that can hold it, so that lower feature levels can read it.
+fn action_to_proto(action: &Action) -> Kind {
+    match action {
+        Action::OpenSeries(terms) => Kind::OpenSeries(terms_to_proto(terms)),
+        Action::SetSeriesState(change) => {
             Kind::SetSeriesState(series_state::change_to_proto(*change))
         }
-        Command::PlaceOrder { order, account, series, quantity } => {
+        Action::PlaceOrder { order, account, series, quantity } => {
             Kind::PlaceOrder(proto::PlaceOrder {
                 order_id: order_id_bytes(*order),
                 account_id: account.as_str().to_owned(),
@@ -34,44 +43,27 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
                 quantity: quantity.get(),
             })
         }
-        Command::RecordPayment { payment, order, amount } => Kind::RecordPayment(record_to_proto(
-            payment,
-            *order,
-            *amount,
-            &PaymentDetails::default(),
-        )),
-        Command::RecordDetailedPayment { payment, order, amount, details } => {
-            Kind::RecordPayment(record_to_proto(payment, *order, *amount, details))
-        }
-        Command::ReversePayment { payment, reference, kind, amount } => {
+        Action::RecordPayment(report) => Kind::RecordPayment(report_to_proto(report)),
+        Action::ReversePayment { payment, reference, kind, amount } => {
             reverse_to_proto(payment, reference, *kind, *amount)
         }
-        Command::CorrectEntry { payment, entry, reason } => {
+        Action::CorrectEntry { payment, entry, reason } => {
             Kind::CorrectEntry(request_to_proto(payment, *entry, reason))
         }
-        Command::AllowEntry { payment, entry } => {
-            Kind::Refund(Box::new(super::refund_command::allow_to_proto(payment, *entry)))
+        Action::AllowEntry { payment, entry } => {
+            Kind::Refund(Box::new(refund_command::allow_to_proto(payment, *entry)))
         }
-        Command::VoidForSellerFault { order } => {
-            Kind::VoidForSellerFault(proto::VoidOrder { order_id: order_id_bytes(*order) })
-        }
-        Command::CancelOrder { order } => {
+        Action::CancelOrder { order } => {
             Kind::CancelOrder(proto::CancelOrder { order_id: order_id_bytes(*order) })
         }
-        Command::VoidOrder { order } => {
-            Kind::VoidOrder(proto::VoidOrder { order_id: order_id_bytes(*order) })
+        Action::VoidOrder { order, paid_by, is_seller_fault } => {
+            void_to_proto(*order, paid_by.as_ref(), *is_seller_fault)
         }
-        Command::StampDocument { order, document } => Kind::StampDocument(proto::StampDocument {
-            order_id: order_id_bytes(*order),
-            document_sha256: document_bytes(*document),
-        }),
-        Command::StampFromAccount { account, document } => {
-            Kind::StampFromAccount(proto::StampFromAccount {
-                account_id: account.as_str().to_owned(),
-                document_sha256: document_bytes(*document),
-            })
+        Action::StampDocument { source, document, reference } => {
+            stamping::stamp_to_proto(source, *document, *reference)
         }
-        Command::SettleRefund { payment, amount, reference } => {
+        Action::RecordSeal(sealed) => Kind::RecordSeal(stamping::sealed_to_proto(sealed)),
+        Action::SettleRefund { payment, amount, reference } => {
             Kind::SettleRefund(proto::SettleRefund {
                 gateway: payment.gateway.as_str().to_owned(),
                 payment_id: payment.payment_id.as_str().to_owned(),
@@ -79,61 +71,51 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
                 reference: reference.as_str().to_owned(),
             })
         }
-        Command::SetPolicy(terms) => Kind::SetPolicy(proto::SetPolicy {
+        Action::SetPolicy(terms) => Kind::SetPolicy(proto::SetPolicy {
             version: terms.version(),
             void_refund_percent: terms.void_refund_percent().get(),
             void_window_ms: terms.void_window_ms(),
         }),
-        Command::ExpireOrders { limit } => {
-            Kind::ExpireOrders(proto::ExpireOrders { limit: *limit })
-        }
-        Command::HoldOrders { order, for_ms } => Kind::HoldOrders(proto::HoldOrders {
+        Action::ExpireOrders { limit } => Kind::ExpireOrders(proto::ExpireOrders { limit: *limit }),
+        Action::HoldOrders { order, for_ms } => Kind::HoldOrders(proto::HoldOrders {
             order_id: order.map(order_id_bytes).unwrap_or_default(),
             for_ms: *for_ms,
         }),
-        Command::VoidPaidOrder { order, paid_by, is_seller_fault } => {
-            Kind::VoidPaidOrder(proto::VoidPaidOrder {
-                order_id: order_id_bytes(*order),
-                gateway: paid_by.gateway.as_str().into(),
-                payment_id: paid_by.payment_id.as_str().into(),
-                is_seller_fault: *is_seller_fault,
-            })
-        }
-        Command::RecordRestore { old_cluster, at_ms } => {
-            Kind::RecordRestore(proto::RecordRestore {
-                old_cluster_id: bytes::Bytes::copy_from_slice(old_cluster),
-                restored_at_ms: *at_ms,
-            })
-        }
-        Command::SkipSerials { series, floor } => Kind::SkipSerials(proto::SkipSerials {
+        Action::RecordRestore { old_cluster, at_ms } => Kind::RecordRestore(proto::RecordRestore {
+            old_cluster_id: bytes::Bytes::copy_from_slice(old_cluster),
+            restored_at_ms: *at_ms,
+        }),
+        Action::SkipSerials { series, floor } => Kind::SkipSerials(proto::SkipSerials {
             series_code: series.as_str().to_owned(),
             floor: *floor,
         }),
-        Command::Recovery(command) => {
-            Kind::Recovery(Box::new(super::recovery::command_to_proto(command)))
+        Action::Recovery(command) => Kind::Recovery(Box::new(recovery::command_to_proto(command))),
+        Action::Refund(command) => {
+            Kind::Refund(Box::new(refund_command::command_to_proto(command)))
         }
-        Command::Refund(command) => {
-            Kind::Refund(Box::new(super::refund_command::command_to_proto(command)))
+        Action::Portal(command) => Kind::Portal(Box::new(portal::command_to_proto(command))),
+        Action::SetRefundPolicy(policy) => {
+            Kind::Refund(Box::new(refund_command::set_policy_to_proto(policy)))
         }
-        Command::Portal(command) => {
-            Kind::Portal(Box::new(super::portal::command_to_proto(command)))
-        }
-        Command::Document(command) => super::stamping::command_to_proto(command),
-        Command::Attributed(attributed) => {
-            return proto::Command {
-                caller: Some(caller_to_proto(&attributed.0)),
-                ..command_to_proto(&attributed.1)
-            };
-        }
-        Command::Drill(drill) => {
-            return proto::Command { drill_id: drill.0.get(), ..command_to_proto(&drill.1) };
-        }
-        Command::RotateSerialKey { from, to } => Kind::RotateSerialKey(proto::RotateSerialKey {
+        Action::RotateSerialKey { from, to } => Kind::RotateSerialKey(proto::RotateSerialKey {
             from_key_check: bytes::Bytes::copy_from_slice(from),
             to_key_check: bytes::Bytes::copy_from_slice(to),
         }),
-    };
-    proto::Command { command: Some(kind), caller: None, drill_id: 0 }
+    }
+}
+
+fn void_to_proto(order: OrderId, paid_by: Option<&PaymentName>, is_seller_fault: bool) -> Kind {
+    let order_id = order_id_bytes(order);
+    match paid_by {
+        Some(paid_by) => Kind::VoidPaidOrder(proto::VoidPaidOrder {
+            order_id,
+            gateway: paid_by.gateway.as_str().into(),
+            payment_id: paid_by.payment_id.as_str().into(),
+            is_seller_fault,
+        }),
+        None if is_seller_fault => Kind::VoidForSellerFault(proto::VoidOrder { order_id }),
+        None => Kind::VoidOrder(proto::VoidOrder { order_id }),
+    }
 }
 
 fn terms_to_proto(terms: &SeriesTerms) -> proto::OpenSeries {
@@ -163,85 +145,86 @@ pub(super) fn origin_from_proto(
 /// # Errors
 /// [`StorageError::Corrupt`] names the field that violates a limit of the domain.
 pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
-    let action = action_from_proto(command)?.in_drill(DrillId::new(command.drill_id));
-    Ok(match &command.caller {
-        Some(caller) => action.given_by(caller_from_proto(caller)?),
-        None => action,
+    Ok(Command {
+        action: action_from_proto(command)?,
+        caller: command.caller.as_ref().map(caller_from_proto).transpose()?,
+        drill: DrillId::new(command.drill_id),
     })
 }
 
-fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
+fn action_from_proto(command: &proto::Command) -> Result<Action, StorageError> {
     match required("command", "kind", command.command.as_ref())? {
         Kind::OpenSeries(command) => {
-            series_terms("OpenSeries command", command).map(Command::OpenSeries)
+            series_terms("OpenSeries command", command).map(Action::OpenSeries)
         }
         Kind::SetSeriesState(change) => {
-            series_state::change_from_proto(change).map(Command::SetSeriesState)
+            series_state::change_from_proto(change).map(Action::SetSeriesState)
         }
         Kind::PlaceOrder(command) => {
             let what = "PlaceOrder command";
-            Ok(Command::PlaceOrder {
+            Ok(Action::PlaceOrder {
                 order: order_id(what, &command.order_id)?,
                 account: checked(what, "account_id", AccountId::new(&command.account_id))?,
                 series: checked(what, "series_code", SeriesCode::new(&command.series_code))?,
                 quantity: checked(what, "quantity", Quantity::new(command.quantity))?,
             })
         }
-        Kind::RecordPayment(command) => {
-            record_from_proto(command).map(|(name, order, amount, details)| {
-                Command::record_payment(name, order, amount, details)
-            })
+        Kind::RecordPayment(command) => report_from_proto(command).map(Action::RecordPayment),
+        Kind::Recovery(command) => {
+            Ok(Action::Recovery(Box::new(recovery::command_from_proto(command)?)))
         }
-        Kind::Recovery(command) => super::recovery::command_from_proto(command).map(Command::from),
-        Kind::Refund(command) => super::refund_command::command_from_proto(command),
-        Kind::Portal(command) => super::portal::command_from_proto(command).map(Command::from),
-        Kind::StampWithReference(command) => {
-            super::stamping::stamp_from_proto(command).map(Command::from)
-        }
-        Kind::RecordSeal(sealed) => {
-            Ok(DocumentCommand::RecordSeal(super::stamping::sealed_from_proto(sealed)?).into())
-        }
+        Kind::Refund(command) => refund_command::action_from_proto(command),
+        Kind::Portal(command) => Ok(Action::Portal(Box::new(portal::command_from_proto(command)?))),
+        Kind::StampWithReference(command) => stamping::stamp_from_proto(command),
+        Kind::RecordSeal(sealed) => stamping::sealed_from_proto(sealed).map(Action::RecordSeal),
         Kind::ReversePayment(command) => reverse_from_proto(command),
         Kind::CorrectEntry(command) => request_from_proto(command)
-            .map(|(payment, entry, reason)| Command::CorrectEntry { payment, entry, reason }),
-        Kind::VoidForSellerFault(command) => Ok(Command::VoidForSellerFault {
+            .map(|(payment, entry, reason)| Action::CorrectEntry { payment, entry, reason }),
+        Kind::VoidForSellerFault(command) => Ok(Action::VoidOrder {
             order: order_id("VoidForSellerFault command", &command.order_id)?,
+            paid_by: None,
+            is_seller_fault: true,
         }),
         Kind::CancelOrder(command) => {
-            Ok(Command::CancelOrder { order: order_id("CancelOrder command", &command.order_id)? })
+            Ok(Action::CancelOrder { order: order_id("CancelOrder command", &command.order_id)? })
         }
         Kind::VoidPaidOrder(command) => {
             let what = "VoidPaidOrder command";
-            Ok(Command::VoidPaidOrder {
+            Ok(Action::VoidOrder {
                 order: order_id(what, &command.order_id)?,
-                paid_by: payment_name(what, &command.gateway, &command.payment_id)?,
+                paid_by: Some(payment_name(what, &command.gateway, &command.payment_id)?),
                 is_seller_fault: command.is_seller_fault,
             })
         }
         Kind::HoldOrders(command) => {
             let id = Some(&command.order_id).filter(|id| !id.is_empty());
             let order = id.map(|id| order_id("HoldOrders command", id)).transpose()?;
-            Ok(Command::HoldOrders { order, for_ms: command.for_ms })
+            Ok(Action::HoldOrders { order, for_ms: command.for_ms })
         }
-        Kind::VoidOrder(command) => {
-            Ok(Command::VoidOrder { order: order_id("VoidOrder command", &command.order_id)? })
-        }
+        Kind::VoidOrder(command) => Ok(Action::VoidOrder {
+            order: order_id("VoidOrder command", &command.order_id)?,
+            paid_by: None,
+            is_seller_fault: false,
+        }),
         Kind::StampDocument(command) => {
             let what = "StampDocument command";
             let document = document(what, &command.document_sha256)?;
-            Ok(Command::StampDocument { order: order_id(what, &command.order_id)?, document })
+            let source = StampSource::Order(order_id(what, &command.order_id)?);
+            Ok(Action::StampDocument { source, document, reference: None })
         }
         Kind::StampFromAccount(command) => {
             let what = "StampFromAccount command";
             let account = checked(what, "account_id", AccountId::new(&command.account_id))?;
-            Ok(Command::StampFromAccount {
-                account,
-                document: document(what, &command.document_sha256)?,
+            let document = document(what, &command.document_sha256)?;
+            Ok(Action::StampDocument {
+                source: StampSource::Account(account),
+                document,
+                reference: None,
             })
         }
         Kind::SettleRefund(command) => {
             let what = "SettleRefund command";
-            Ok(Command::SettleRefund {
+            Ok(Action::SettleRefund {
                 payment: payment_name(what, &command.gateway, &command.payment_id)?,
                 amount: paid_amount(what, command.amount_idr)?,
                 reference: checked(
@@ -252,16 +235,16 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
             })
         }
         Kind::SetPolicy(command) => {
-            policy_terms("SetPolicy command", command).map(Command::SetPolicy)
+            policy_terms("SetPolicy command", command).map(Action::SetPolicy)
         }
         Kind::ExpireOrders(command) if (1..=limits::EXPIRE_ORDERS_MAX).contains(&command.limit) => {
-            Ok(Command::ExpireOrders { limit: command.limit })
+            Ok(Action::ExpireOrders { limit: command.limit })
         }
         Kind::ExpireOrders(command) => Err(corrupt(
             "ExpireOrders command",
             format_args!("limit must be 1 to {}, is {}", limits::EXPIRE_ORDERS_MAX, command.limit),
         )),
-        Kind::RecordRestore(command) => Ok(Command::RecordRestore {
+        Kind::RecordRestore(command) => Ok(Action::RecordRestore {
             old_cluster: fixed_bytes(
                 "RecordRestore command",
                 "old_cluster_id",
@@ -269,7 +252,7 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
             )?,
             at_ms: command.restored_at_ms,
         }),
-        Kind::SkipSerials(command) => Ok(Command::SkipSerials {
+        Kind::SkipSerials(command) => Ok(Action::SkipSerials {
             series: checked(
                 "SkipSerials command",
                 "series_code",
@@ -277,7 +260,7 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
             )?,
             floor: command.floor,
         }),
-        Kind::RotateSerialKey(command) => Ok(Command::RotateSerialKey {
+        Kind::RotateSerialKey(command) => Ok(Action::RotateSerialKey {
             from: fixed_bytes(
                 "RotateSerialKey command",
                 "from_key_check",
@@ -288,16 +271,12 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
     }
 }
 
-pub(super) fn record_to_proto(
-    payment: &PaymentName,
-    order: OrderId,
-    amount: Rupiah,
-    details: &PaymentDetails,
-) -> proto::RecordPayment {
+pub(super) fn report_to_proto(report: &PaymentReport) -> proto::RecordPayment {
+    let PaymentReport { name, order, amount, details } = report;
     proto::RecordPayment {
-        gateway: payment.gateway.as_str().to_owned(),
-        payment_id: payment.payment_id.as_str().to_owned(),
-        order_id: order_id_bytes(order),
+        gateway: name.gateway.as_str().to_owned(),
+        payment_id: name.payment_id.as_str().to_owned(),
+        order_id: order_id_bytes(*order),
         amount_idr: amount.as_idr(),
         fee_idr: details.fee.as_idr(),
         other_ids: details.other_ids.iter().map(ToString::to_string).collect(),
@@ -306,11 +285,11 @@ pub(super) fn record_to_proto(
     }
 }
 
-pub(super) fn record_from_proto(
+pub(super) fn report_from_proto(
     command: &proto::RecordPayment,
-) -> Result<(PaymentName, OrderId, Rupiah, PaymentDetails), StorageError> {
+) -> Result<PaymentReport, StorageError> {
     let what = "RecordPayment command";
-    let payment = payment_name(what, &command.gateway, &command.payment_id)?;
+    let name = payment_name(what, &command.gateway, &command.payment_id)?;
     let order = order_id(what, &command.order_id)?;
     let amount = paid_amount(what, command.amount_idr)?;
     let exclusive_id =
@@ -324,7 +303,7 @@ pub(super) fn record_from_proto(
     details
         .check(amount)
         .map_err(|(field, limit)| corrupt(what, format_args!("{field} {limit}")))?;
-    Ok((payment, order, amount, details))
+    Ok(PaymentReport { name, order, amount, details })
 }
 
 fn reverse_to_proto(
@@ -346,9 +325,9 @@ fn reverse_to_proto(
     })
 }
 
-fn reverse_from_proto(command: &proto::ReversePayment) -> Result<Command, StorageError> {
+fn reverse_from_proto(command: &proto::ReversePayment) -> Result<Action, StorageError> {
     let what = "ReversePayment command";
-    Ok(Command::ReversePayment {
+    Ok(Action::ReversePayment {
         payment: payment_name(what, &command.gateway, &command.payment_id)?,
         reference: checked(what, "reference", SettlementReference::new(&command.reference))?,
         kind: reversal_kind(command.is_chargeback),

@@ -6,11 +6,11 @@ use stampede_domain::recovery::{
 };
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
-    AccountId, LedgerTime, PaymentDetails, Quantity, Rupiah, SeriesCode, SettlementReference,
-    StampNumber,
+    AccountId, LedgerTime, PaymentDetails, PaymentReport, Quantity, Rupiah, SeriesCode,
+    SettlementReference, StampNumber,
 };
 
-use super::command::{paid_amount, record_from_proto, record_to_proto};
+use super::command::{paid_amount, report_from_proto, report_to_proto};
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::reply::{recorded_from_proto, recorded_to_proto};
 use super::stamping::{sealed_from_proto, sealed_to_proto};
@@ -31,7 +31,7 @@ pub(super) fn command_to_proto(command: &RecoveryCommand) -> proto::RecoveryComm
         RecoveryCommand::Resume => Kind::Resume(proto::Done {}),
         RecoveryCommand::Finish => Kind::Finish(proto::Done {}),
         RecoveryCommand::RestoreSale(sale) => Kind::RestoreSale(Box::new(proto::LostSale {
-            payment: Some(record_to_proto(&sale.payment, sale.order, sale.amount, &sale.details)),
+            payment: Some(report_to_proto(&sale.report())),
             account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
             series_code: sale.serials.series.to_string(),
             first_number: sale.serials.first.get(),
@@ -88,8 +88,8 @@ pub(super) fn command_from_proto(
         Kind::Resume(_) => RecoveryCommand::Resume,
         Kind::Finish(_) => RecoveryCommand::Finish,
         Kind::RestoreSale(sale) => {
-            let (payment, order, amount, details) =
-                record_from_proto(required(COMMAND, "payment", sale.payment.as_ref())?)?;
+            let PaymentReport { name: payment, order, amount, details } =
+                report_from_proto(required(COMMAND, "payment", sale.payment.as_ref())?)?;
             let account =
                 (!sale.account_id.is_empty()).then(|| AccountId::new(&sale.account_id)).transpose();
             let account = checked(COMMAND, "account_id", account)?;
@@ -152,12 +152,13 @@ pub(super) fn outcome_to_proto(outcome: &RecoveryOutcome) -> proto::RecoveryOutc
             placed_idr: sale.placed.map(Rupiah::as_idr),
             corrected: sale.corrected.as_ref().map(correction_to_proto),
             payment: sale.recorded.as_ref().map(|(payment, amount, fee, _)| {
-                record_to_proto(
-                    payment,
-                    sale.order,
-                    *amount,
-                    &PaymentDetails { fee: *fee, ..PaymentDetails::default() },
-                )
+                let details = PaymentDetails { fee: *fee, ..PaymentDetails::default() };
+                report_to_proto(&PaymentReport {
+                    name: payment.clone(),
+                    order: sale.order,
+                    amount: *amount,
+                    details,
+                })
             }),
             recorded: sale.recorded.as_ref().map(|(.., outcome)| recorded_to_proto(outcome)),
         })),
@@ -179,8 +180,8 @@ pub(super) fn outcome_from_proto(
             corrected: sale.corrected.as_ref().map(correction_from_proto).transpose()?,
             recorded: match (&sale.payment, &sale.recorded) {
                 (Some(payment), Some(recorded)) => {
-                    let (payment, _, amount, details) = record_from_proto(payment)?;
-                    Some((payment, amount, details.fee, recorded_from_proto(OUTCOME, recorded)?))
+                    let PaymentReport { name, amount, details, .. } = report_from_proto(payment)?;
+                    Some((name, amount, details.fee, recorded_from_proto(OUTCOME, recorded)?))
                 }
                 (None, None) => None,
                 _ => return Err(corrupt(OUTCOME, "has only one of a payment and its outcome")),

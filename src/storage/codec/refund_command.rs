@@ -1,10 +1,11 @@
-//! Encoding of the commands that pay refunds, and of their outcomes. `AllowEntry` is stored in the
-//! same message.
+//! Encoding of the commands that pay refunds, and of their outcomes. `AllowEntry` and
+//! `SetRefundPolicy` are stored in the same message.
 
 use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::refund::failure::FailedTransferOf;
 use stampede_domain::refund::payout::{AttemptNote, Channel};
-use stampede_domain::{Command, PaymentName, Place, ReversedAmount, Rupiah};
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::{Action, PaymentName, Place, ReversedAmount, Rupiah};
 
 use super::command::paid_amount;
 use super::payment::{failure_from_proto, failure_to_proto};
@@ -22,19 +23,18 @@ use crate::{StorageError, proto};
 const WHAT: &str = "refund command";
 
 pub(super) fn command_to_proto(command: &RefundCommand) -> proto::RefundCommand {
-    match command {
-        RefundCommand::SetPolicy(policy) => proto::RefundCommand {
-            command: Some(Kind::SetPolicy(policy_to_proto(policy))),
-            ..Default::default()
-        },
-        RefundCommand::Of(payment, step) | RefundCommand::AsOf(_, payment, step) => {
-            proto::RefundCommand {
-                gateway: payment.gateway.to_string(),
-                payment_id: payment.payment_id.to_string(),
-                command: Some(step_to_proto(step)),
-                read_index: command.read_index(),
-            }
-        }
+    proto::RefundCommand {
+        gateway: command.payment.gateway.to_string(),
+        payment_id: command.payment.payment_id.to_string(),
+        command: Some(step_to_proto(&command.step)),
+        read_index: command.read_index,
+    }
+}
+
+pub(super) fn set_policy_to_proto(policy: &RefundPolicy) -> proto::RefundCommand {
+    proto::RefundCommand {
+        command: Some(Kind::SetPolicy(policy_to_proto(policy))),
+        ..Default::default()
     }
 }
 
@@ -97,15 +97,15 @@ fn step_to_proto(action: &RefundStep) -> Kind {
     }
 }
 
-pub(super) fn command_from_proto(command: &proto::RefundCommand) -> Result<Command, StorageError> {
+pub(super) fn action_from_proto(command: &proto::RefundCommand) -> Result<Action, StorageError> {
     let payment = || payment_name(WHAT, &command.gateway, &command.payment_id);
-    let action = match required(WHAT, "kind", command.command.as_ref())? {
+    let step = match required(WHAT, "kind", command.command.as_ref())? {
         Kind::SetPolicy(policy) => {
-            return Ok(RefundCommand::SetPolicy(policy_from_proto(policy)).into());
+            return Ok(Action::SetRefundPolicy(policy_from_proto(policy)));
         }
         Kind::Allow(entry) => {
             let entry = place(WHAT, "allow", Some(*entry))?;
-            return Ok(Command::AllowEntry { payment: payment()?, entry });
+            return Ok(Action::AllowEntry { payment: payment()?, entry });
         }
         Kind::Approve(entry) => RefundStep::Approve(entry_from_proto(entry)?),
         Kind::Claim(batch) => RefundStep::Claim { batch: reference(WHAT, batch)? },
@@ -156,10 +156,8 @@ pub(super) fn command_from_proto(command: &proto::RefundCommand) -> Result<Comma
         }
     };
 
-    Ok(match command.read_index {
-        Some(read_index) => RefundCommand::AsOf(read_index, payment()?, action).into(),
-        None => action.into_command(payment()?),
-    })
+    let read_index = command.read_index;
+    Ok(Action::Refund(Box::new(RefundCommand { payment: payment()?, step, read_index })))
 }
 
 pub(super) fn outcome_to_proto(outcome: &RefundOutcome) -> proto::RefundOutcome {

@@ -1,11 +1,12 @@
 //! Encoding of stampings, which bind a stamp to a document, of their seals, and of the commands
-//! that have references or seals.
+//! that make them.
 
 use stampede_domain::stamping::{
-    DocumentCommand, DocumentRef, Seal, SealedFile, Seals, SerialOrigin, StampSource,
-    StampingRecovery,
+    DocumentRef, Seal, SealedFile, Seals, SerialOrigin, StampSource, StampingRecovery,
 };
-use stampede_domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
+use stampede_domain::{
+    AccountId, Action, DocumentDigest, LedgerTime, SeriesCode, StampNumber, Stamping,
+};
 
 use super::fields::Fields;
 use super::{
@@ -120,27 +121,37 @@ impl Encoding for Seals {
     }
 }
 
-pub(super) fn command_to_proto(command: &DocumentCommand) -> Kind {
-    match command {
-        DocumentCommand::Stamp { source, document, reference } => {
-            Kind::StampWithReference(proto::StampWithReference {
-                source: Some(match source {
-                    StampSource::Order(order) => Source::OrderId(order_id_bytes(*order)),
-                    StampSource::Account(account) => Source::AccountId(account.to_string()),
-                }),
-                document_sha256: document_bytes(*document),
-                document_ref: reference.to_string(),
-            })
+pub(super) fn stamp_to_proto(
+    source: &StampSource,
+    document: DocumentDigest,
+    reference: Option<DocumentRef>,
+) -> Kind {
+    let source = match source {
+        StampSource::Order(order) => Source::OrderId(order_id_bytes(*order)),
+        StampSource::Account(account) => Source::AccountId(account.as_str().to_owned()),
+    };
+    let document_sha256 = document_bytes(document);
+
+    match (source, reference) {
+        (Source::OrderId(order_id), None) => {
+            Kind::StampDocument(proto::StampDocument { order_id, document_sha256 })
         }
-        DocumentCommand::RecordSeal(sealed) => Kind::RecordSeal(sealed_to_proto(sealed)),
+        (Source::AccountId(account_id), None) => {
+            Kind::StampFromAccount(proto::StampFromAccount { account_id, document_sha256 })
+        }
+        (source, Some(reference)) => Kind::StampWithReference(proto::StampWithReference {
+            source: Some(source),
+            document_sha256,
+            document_ref: reference.to_string(),
+        }),
     }
 }
 
 pub(super) fn stamp_from_proto(
     command: &proto::StampWithReference,
-) -> Result<DocumentCommand, StorageError> {
+) -> Result<Action, StorageError> {
     let what = "StampWithReference command";
-    Ok(DocumentCommand::Stamp {
+    Ok(Action::StampDocument {
         source: match required(what, "source", command.source.as_ref())? {
             Source::OrderId(order) => StampSource::Order(order_id(what, order)?),
             Source::AccountId(account) => {
@@ -148,7 +159,7 @@ pub(super) fn stamp_from_proto(
             }
         },
         document: document(what, &command.document_sha256)?,
-        reference: checked(what, "document_ref", DocumentRef::new(&command.document_ref))?,
+        reference: Some(checked(what, "document_ref", DocumentRef::new(&command.document_ref))?),
     })
 }
 

@@ -10,7 +10,7 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{
-    Command, Gateway, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, Place, Refund,
+    Action, Gateway, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, Place, Refund,
     Reply,
 };
 
@@ -219,7 +219,7 @@ impl<'a> PageReader<'a> {
         &mut self,
         period: &Range<LedgerTime>,
         from: Option<Place>,
-        mut visit: impl FnMut(&mut Self, &Command, &Reply) -> Result<(), StorageError>,
+        mut visit: impl FnMut(&mut Self, &Action, &Reply) -> Result<(), StorageError>,
     ) -> Result<Option<Place>, StorageError> {
         let view = self.view;
         let from = match from {
@@ -246,11 +246,10 @@ impl<'a> PageReader<'a> {
                 if !self.spend() {
                     return Ok(Some(place));
                 }
-                let (drill, command) = audited.command.in_ledger();
                 let reply = &audited.reply;
                 let has_effect = !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
-                if has_effect && drill == view.records().drill {
-                    visit(self, command, reply)?;
+                if has_effect && audited.command.drill == view.records().drill {
+                    visit(self, &audited.command.action, reply)?;
                 }
             }
         }
@@ -311,7 +310,7 @@ impl<'a> PageReader<'a> {
     fn add_order_of_command(
         &mut self,
         query: &StatementQuery,
-        command: &Command,
+        command: &Action,
         reply: &Reply,
     ) -> Result<(), StorageError> {
         if let Some((name, order, _)) = reply.outcome.recorded_payment(command) {

@@ -8,7 +8,8 @@ use stampede_domain::ledger::payment_ids::other_spellings;
 use stampede_domain::stamping::reference::{order_index_key, stamping_key};
 use stampede_domain::stamping::{DocumentRef, StampSource};
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, DrillId, Order, OrderId, Payment, PaymentName, Stamping,
+    AccountId, Action, Command, DocumentDigest, DrillId, Order, OrderId, Payment, PaymentName,
+    Stamping,
 };
 
 use super::indexes::AccountIndex;
@@ -41,15 +42,15 @@ fn want_payment(name: &PaymentName, want: &mut impl FnMut(Key)) {
 
 /// A stamping request. It names either an account or an order. The first round of the prefetch
 /// reads that record, which tells the second round what else to read.
-struct Stamp {
-    source: StampSource,
+struct Stamp<'a> {
+    source: &'a StampSource,
     document: DocumentDigest,
     reference: Option<DocumentRef>,
 }
 
-impl Stamp {
+impl Stamp<'_> {
     fn want_source(&self, want: impl FnMut(Key)) {
-        match &self.source {
+        match self.source {
             StampSource::Account(account) => self.want_account(account, want),
             StampSource::Order(order) => self.want_order(*order, want),
         }
@@ -60,7 +61,7 @@ impl Stamp {
         records: &Records<'_, WriteBehind>,
         mut want: impl FnMut(Key),
     ) -> Result<(), StorageError> {
-        match &self.source {
+        match self.source {
             StampSource::Account(account) => {
                 let index = AccountIndex::new(records, account);
                 let oldest = index.unused_after(None)?.next().transpose()?;
@@ -113,31 +114,27 @@ pub(super) fn prefetch(
     let batches = entries.iter().filter_map(|entry| {
         if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None }
     });
-    let commands: Vec<(Option<DrillId>, &Command)> =
-        batches.flat_map(|batch| &batch.commands).map(Command::in_ledger).collect();
+    let commands: Vec<&Command> = batches.flat_map(|batch| &batch.commands).collect();
     if commands.len() < limits::PREFETCH_COMMANDS_MIN {
         return Ok(());
     }
     let mut wanted = Wanted { store, keys: Vec::with_capacity(3 * commands.len()) };
     let mut paid = Vec::new();
     let mut stamps = Vec::new();
-    for (drill, command) in commands {
+    for &Command { drill, ref action, .. } in commands {
         let mut want = |key| wanted.add(drill, key);
-        let command = command.action();
-        if let Command::PlaceOrder { order, account, .. } = command {
+        if let Action::PlaceOrder { order, account, .. } = action {
             want(Key::of::<Order>(order));
             want(Key::account_quota(account));
             want(Key::account_row(account));
-        } else if let Some((payment, order, _, details)) = command.as_payment() {
-            want(Key::of::<Order>(&order));
-            want_payment(payment, &mut want);
-            if let Some(details) = details {
-                for id in details.exclusive_id.iter().chain(&details.other_ids) {
-                    want_payment(&payment.with_id(id.clone()), &mut want);
-                }
+        } else if let Action::RecordPayment(report) = action {
+            want(Key::of::<Order>(&report.order));
+            want_payment(&report.name, &mut want);
+            for id in report.details.further_ids() {
+                want_payment(&report.name.with_id(id.clone()), &mut want);
             }
-            paid.push((drill, order));
-        } else if let Some((source, document, reference)) = command.as_stamp() {
+            paid.push((drill, report.order));
+        } else if let Action::StampDocument { ref source, document, reference } = *action {
             let stamp = Stamp { source, document, reference };
             stamp.want_source(want);
             stamps.push((drill, stamp));

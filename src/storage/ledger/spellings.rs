@@ -10,7 +10,7 @@ use std::iter::once;
 use std::mem::take;
 
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::{AccountId, Correction, Gateway, PaymentId, PaymentName, Undone};
+use stampede_domain::{AccountId, Action, Correction, Gateway, PaymentId, PaymentName, Undone};
 
 use super::RocksView;
 use super::source::Cursor;
@@ -136,8 +136,8 @@ impl<'a> SpellingSearch<'a> {
         for Correction { entry, payment, .. } in removals.records {
             let recorded = self.view.trail_command(entry)?;
             let mut ids = vec![&payment.payment_id];
-            if let Some((.., Some(details))) = recorded.command.action().as_payment() {
-                ids.extend(details.other_ids.iter().chain(&details.exclusive_id));
+            if let Some(Action::RecordPayment(report)) = recorded.command.real_action() {
+                ids.extend(report.details.further_ids());
             }
             let name = payment.with_id(quoted.clone());
             if ids.into_iter().any(|id| payment_ids::is_spelling_of(&name, &lower_case(id))) {

@@ -43,17 +43,16 @@ impl<'a> TrailList<'a> {
         if let Outcome::EntryCorrected(correction) = &reply.outcome
             && !reply.replayed
         {
-            return Some((command.in_ledger().0, Self::CorrectionsOfOrder(correction.order)));
+            return Some((command.drill, Self::CorrectionsOfOrder(correction.order)));
         }
         if !matches!(reply.outcome, Outcome::Refused(_)) {
             return None;
         }
 
-        let (drill, command) = command.in_ledger();
-        let description = command.describe();
+        let description = command.action.describe();
         let by_order = description.order.map(Self::RefusalsOfOrder);
         let by_payment = description.payment.map(Self::RefusalsOfPayment);
-        Some((drill, by_order.or(by_payment)?))
+        Some((command.drill, by_order.or(by_payment)?))
     }
 
     fn prefix(self, drill: Option<DrillId>) -> Vec<u8> {

@@ -75,7 +75,7 @@ impl SharedWorker {
         };
         // Only these commands are safe to apply inline: they read no ranges, and change nothing
         // that must be flushed at once.
-        let is_sale = |command: &Command| command.in_ledger().1.is_sale();
+        let is_sale = |command: &Command| command.action.is_sale();
         let is_short = (1..=limits::INLINE_APPLY_COMMANDS_MAX).contains(&batch.commands.len())
             && batch.commands.iter().all(is_sale);
         if !is_short

@@ -8,12 +8,12 @@ use prost::Message as _;
 use serde_json::{Value, json};
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::series::SeriesTerms;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::StampSource;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, Order, OrderId, PaymentId,
-    PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
+    AccountId, Action, Command, DocumentDigest, Gateway, LedgerTime, Order, OrderId, PaymentId,
+    PaymentName, PaymentReport, Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use stampede_storage::codec::entry_to_proto;
 use stampede_storage::proto::{Fork, Integrity, Repair};
@@ -86,7 +86,7 @@ fn payment(order: OrderId, stamps: u32) -> Command {
     let gateway = Gateway::new("manual").unwrap();
     let payment_id = PaymentId::new(&order.to_string()).unwrap();
     let amount = Rupiah::from_idr(10_000 * u64::from(stamps));
-    Command::RecordPayment { payment: PaymentName { gateway, payment_id }, order, amount }
+    PaymentReport::new(PaymentName { gateway, payment_id }, order, amount).into()
 }
 
 /// Places and pays an order.
@@ -95,7 +95,12 @@ pub(super) fn sale(number: u128, stamps: u32) -> Vec<Command> {
     let account = AccountId::new("007").unwrap();
     let series = SeriesCode::new("CPN").unwrap();
     vec![
-        Command::PlaceOrder { order, account, series, quantity: Quantity::new(stamps).unwrap() },
+        Command::new(Action::PlaceOrder {
+            order,
+            account,
+            series,
+            quantity: Quantity::new(stamps).unwrap(),
+        }),
         payment(order, stamps),
     ]
 }
@@ -281,8 +286,8 @@ fn references_and_seals_are_listed_with_their_order() {
         file,
     };
     let stamped = [
-        DocumentCommand::Stamp { source, document, reference },
-        DocumentCommand::RecordSeal(sealed),
+        Action::StampDocument { source, document, reference: Some(reference) },
+        Action::RecordSeal(sealed),
     ];
     append(&one, 0, sale(1, 1).into_iter().chain(stamped.map(Command::from)).collect(), true);
     append(&two, 0, sale(2, 1), true);
@@ -401,8 +406,8 @@ fn discarded_series_of_a_replaced_key_does_not_prevent_the_recovery() {
     let code = SeriesCode::new("NEW").unwrap();
     let first = StampNumber::new(0).unwrap();
     let terms = SeriesTerms::new(code, first, 10, 10_000, 60_000, from).unwrap();
-    append(&kept, 0, vec![Command::RotateSerialKey { from, to }], true);
-    append(&other, 0, vec![Command::OpenSeries(terms)], true);
+    append(&kept, 0, vec![Command::new(Action::RotateSerialKey { from, to })], true);
+    append(&other, 0, vec![Command::new(Action::OpenSeries(terms))], true);
 
     assert_refused(
         &plan(&old, &["--from", &kept, "--discard", &other, "--floor", "NEW=1"]),

@@ -6,13 +6,12 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::{Tables, account_indexes_match_records, violations};
-use stampede_domain::stamping::Seals;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::stamping::{Seals, StampSource};
 use stampede_domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Outcome,
-    Place, Refusal, Reply, Stamping, apply,
+    Action, Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order,
+    Outcome, Place, Refusal, Reply, Stamping, apply,
 };
 
 use super::{of_account, of_order, seal};
@@ -71,7 +70,11 @@ fn expected_stamp(
         StampSource::Order(order) => (
             Some(order),
             account_of(order),
-            Command::StampDocument { order, document: document(99) },
+            Command::new(Action::StampDocument {
+                source: StampSource::Order(order),
+                document: document(99),
+                reference: None,
+            }),
         ),
         StampSource::Account(account) => {
             (None, Some(account.clone()), stamp_from(account.as_str(), 99))
@@ -139,19 +142,9 @@ fn expected(
     command: &Command,
     seals: &mut SealModel,
 ) -> Option<Reply> {
-    let request = match command.clone() {
-        Command::StampDocument { order, document } => (StampSource::Order(order), document, None),
-        Command::StampFromAccount { account, document } => {
-            (StampSource::Account(account), document, None)
-        }
-        Command::Document(command) => match *command {
-            DocumentCommand::Stamp { source, document, reference } => {
-                (source, document, Some(reference))
-            }
-            DocumentCommand::RecordSeal(sealed) => {
-                return Some(expected_seal(ledger, place, sealed, seals));
-            }
-        },
+    let request = match command.action.clone() {
+        Action::StampDocument { source, document, reference } => (source, document, reference),
+        Action::RecordSeal(sealed) => return Some(expected_seal(ledger, place, sealed, seals)),
         _ => return None,
     };
     Some(expected_stamp(ledger, place, request))

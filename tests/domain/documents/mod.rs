@@ -4,12 +4,11 @@ mod histories;
 mod restores;
 
 use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::stamping::Seals;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::stamping::{Seals, StampSource};
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, LedgerView, Outcome, Refusal, Role, Stamping,
+    AccountId, Action, Command, DrillId, FeatureLevel, LedgerView, Outcome, Refusal, Role, Stamping,
 };
 
 use crate::properties::play_one_by_one;
@@ -18,10 +17,10 @@ use crate::tables::Expect::{self, AnswerOf, Done};
 use crate::tables::{applied, opened, placed, play, refused, stamped, taken, voided};
 
 fn referenced(source: StampSource, on: u8, reference: &str) -> Command {
-    DocumentCommand::Stamp {
+    Action::StampDocument {
         source,
         document: document(on),
-        reference: DocumentRef::new(reference).unwrap(),
+        reference: Some(DocumentRef::new(reference).unwrap()),
     }
     .into()
 }
@@ -44,7 +43,7 @@ fn sealed_file(number: u64, on: u8, file: u8) -> SealedFile {
 }
 
 pub(crate) fn seal(number: u64, on: u8, file: u8) -> Command {
-    DocumentCommand::RecordSeal(sealed_file(number, on, file)).into()
+    Action::RecordSeal(sealed_file(number, on, file)).into()
 }
 
 fn sealed(count: u32) -> Expect {
@@ -164,7 +163,11 @@ fn reused_reference_precedes_the_state_of_the_order_and_a_refusal_leaves_it_free
 fn digest_that_equals_a_derived_key_is_neither_overwritten_nor_repeated() {
     let ledger = play(after_three_sales([(of_order(1, 7, "a"), stamped(100))]));
     let Ok(key) = ledger.document(series_code("A24"), stamp(100));
-    let collision = Command::StampDocument { order: order_id(1), document: key.unwrap() };
+    let collision = Command::new(Action::StampDocument {
+        source: StampSource::Order(order_id(1)),
+        document: key.unwrap(),
+        reference: None,
+    });
     play(after_three_sales([
         (collision.clone(), stamped(100)),
         (of_order(1, 7, "a"), reused("document_sha256")),

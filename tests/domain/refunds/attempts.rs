@@ -1,5 +1,7 @@
 //! Attempts at a gateway: the policy, the cap, payout links and the feature level.
 
+use stampede_domain::PaymentReport;
+
 use super::*;
 
 #[test]
@@ -221,7 +223,7 @@ fn open_recovery_starts_nothing_but_adopts_lost_attempts() {
 #[test]
 fn level_one_has_neither_methods_nor_refund_commands() {
     let mut with_method = with_details(pay("p", 1, 20_000), 0, &["a"]);
-    let Command::RecordDetailedPayment { details, .. } = &mut with_method else {
+    let Action::RecordPayment(PaymentReport { details, .. }) = &mut with_method.action else {
         panic!("has details")
     };
     details.method = Some(stampede_domain::payment::method::PaymentMethod::Qris);

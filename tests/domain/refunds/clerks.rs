@@ -73,8 +73,8 @@ fn one_clerk_cannot_record_and_refund_a_large_sum_alone() {
         (reverse("p", "c", Whole), reversal),
     ];
     for (mut command, mut entry) in steps {
-        if let (Command::CorrectEntry { entry: wrong, .. }, ManualEntry::Correction { entry }) =
-            (&mut command, &mut entry)
+        if let (Action::CorrectEntry { entry: wrong, .. }, ManualEntry::Correction { entry }) =
+            (&mut command.action, &mut entry)
         {
             *wrong = books.refund().settled.as_ref().unwrap().place;
             *entry = *wrong;

@@ -9,7 +9,7 @@ use super::*;
 const UUID: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 
 fn allow(log_index: u64) -> Command {
-    Command::AllowEntry { payment: payment_name("p"), entry: Place { log_index, offset: 0 } }
+    Action::AllowEntry { payment: payment_name("p"), entry: Place { log_index, offset: 0 } }.into()
 }
 
 #[test]
@@ -62,16 +62,16 @@ fn corrected_payment_is_recognised_by_every_id_and_spelling() {
     };
     let prefixed = format!("py-{UUID}");
     let wrong = report(&prefixed, &["request"]);
-    let payment = wrong.as_payment().unwrap().0.clone();
+    let payment = report_of(&wrong).name;
     let entry = Place { log_index: 10, offset: 0 };
     let reason = CorrectionReason::new("test sample").unwrap();
-    let correction = Command::CorrectEntry { payment: payment.clone(), entry, reason };
+    let correction = Command::new(Action::CorrectEntry { payment: payment.clone(), entry, reason });
     let repeats = [report(UUID, &[]), report("request", &[]), report("invoice", &[&prefixed])];
 
     for repeat in repeats {
         let mut books = Books::of([wrong.clone(), correction.clone()]);
         books.refuses(&repeat, Refusal::PaymentCorrected);
-        books.does([Command::AllowEntry { payment: payment.clone(), entry }, repeat]);
+        books.does([Command::new(Action::AllowEntry { payment: payment.clone(), entry }), repeat]);
     }
 
     // Another payment of the same payment request is other money.

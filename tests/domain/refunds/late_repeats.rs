@@ -1,10 +1,13 @@
 //! A clerk's claim, retry or approval that arrives again after later steps.
 
+use stampede_domain::refund::command::RefundCommand;
+
 use super::*;
 
 /// Returns the step as a clerk sends it who has just read the ledger.
 fn as_of_now(books: &Books, step: RefundStep) -> Command {
-    let command = RefundCommand::AsOf(books.next_index - 1, payment_name("p"), step);
+    let command =
+        RefundCommand { payment: payment_name("p"), step, read_index: Some(books.next_index - 1) };
     by(Role::Clerk, "desk", command.into())
 }
 

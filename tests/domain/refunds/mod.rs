@@ -12,14 +12,14 @@ mod second_payments;
 use stampede_domain::ReversedAmount::{self, Whole};
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
 use stampede_domain::refund::approval::ManualEntry;
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Payment, Place, Refund,
-    Refusal, Role, Rupiah, SettlementReference, apply,
+    Action, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Payment, Place,
+    Refund, Refusal, Role, Rupiah, SettlementReference, apply,
 };
 
 use crate::books::Books;
@@ -85,7 +85,7 @@ fn policy(version: u32, change: impl FnOnce(&mut RefundPolicy)) -> Command {
         ..RefundPolicy::default()
     };
     change(&mut policy);
-    RefundCommand::SetPolicy(policy).into()
+    Action::SetRefundPolicy(policy).into()
 }
 
 fn of_p(step: RefundStep) -> Command {

@@ -1,7 +1,8 @@
 //! Refunds of an order that has several payments. The refund in question is that of `midtrans/p`.
 
 use stampede_domain::payment::method::PaymentMethod;
-use stampede_domain::{Payment, PaymentDetails, Refund};
+use stampede_domain::refund::command::RefundCommand;
+use stampede_domain::{Payment, PaymentDetails, PaymentReport, Refund};
 
 use super::*;
 
@@ -15,9 +16,8 @@ fn by_hand(amount_idr: u64) -> Command {
 
 /// Adds the method, which a gateway's notification has.
 fn notified(payment: Command) -> Command {
-    let (name, order, amount, _) = payment.as_payment().unwrap();
     let details = PaymentDetails { method: Some(PaymentMethod::Qris), ..Default::default() };
-    Command::record_payment(name.clone(), order, amount, details)
+    PaymentReport { details, ..report_of(&payment) }.into()
 }
 
 fn start_for(amount_idr: u64) -> Command {
@@ -25,11 +25,11 @@ fn start_for(amount_idr: u64) -> Command {
 }
 
 fn correct_receipt(log_index: u64) -> Command {
-    let Command::CorrectEntry { entry, reason, .. } = correct("p", log_index) else {
+    let Action::CorrectEntry { entry, reason, .. } = correct("p", log_index).action else {
         unreachable!()
     };
-    let payment = by_hand(PRICE).as_payment().unwrap().0.clone();
-    Command::CorrectEntry { payment, entry, reason }
+    let payment = report_of(&by_hand(PRICE)).name;
+    Action::CorrectEntry { payment, entry, reason }.into()
 }
 
 #[track_caller]
@@ -90,7 +90,7 @@ fn two_payments_are_separate_only_if_they_were_reported_alike() {
 fn two_manual_payments_may_be_the_same_money() {
     let second = pay_through("manual", "other-receipt", 1, PRICE);
     let books = Books::of([by_hand(PRICE), second.clone()]);
-    let name = second.as_payment().unwrap().0;
+    let name = &report_of(&second).name;
     let refund = books.ledger.peek::<Refund>(name).unwrap();
     let payment = books.ledger.peek::<Payment>(name).unwrap();
 
@@ -151,7 +151,8 @@ fn clerk_decides_by_a_correction_or_a_retry_which_covers_nothing_later() {
     assert_doubt(&books, SAME_MONEY);
 
     // The clerk had read the ledger before the third payment.
-    let retry = RefundCommand::AsOf(14, payment_name("p"), RefundStep::Retry);
+    let retry =
+        RefundCommand { payment: payment_name("p"), step: RefundStep::Retry, read_index: Some(14) };
     books.does([retry.into()]);
     assert_doubt(&books, SAME_MONEY);
 }

@@ -2,7 +2,7 @@
 //! node with the true one returns. Each finds planted bug 28.
 
 use stampede_consensus::Consistency;
-use stampede_domain::{Command, OrderId};
+use stampede_domain::{Action, Command, OrderId};
 use stampede_storage::{LedgerStore as _, LogStore as _};
 
 use super::repairs::{
@@ -18,7 +18,10 @@ pub async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
     let node = cluster.expect_node(node_id);
     for id in 0..count {
         if node
-            .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([id; 16]) }], A_WHILE)
+            .submit(
+                vec![Command::new(Action::CancelOrder { order: OrderId::from_bytes([id; 16]) })],
+                A_WHILE,
+            )
             .await
             .is_err()
         {

@@ -1,9 +1,9 @@
 //! The part of the workload that needs feature level 2: document references and seals.
 
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::StampSource;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
-use stampede_domain::{Command, DocumentDigest, OrderId, Outcome, Reply};
+use stampede_domain::{Action, Command, DocumentDigest, OrderId, Outcome, Reply};
 
 use super::{Workload, reseller_of};
 
@@ -17,10 +17,10 @@ impl Workload {
         for party in ["seller", "buyer"] {
             let reference = DocumentRef::new(&format!("{order}/{party}")).expect("plain");
             let request = |document| {
-                Command::from(DocumentCommand::Stamp {
+                Command::from(Action::StampDocument {
                     source: source.clone(),
                     document,
-                    reference,
+                    reference: Some(reference),
                 })
             };
             if self.one_in(3) {
@@ -38,8 +38,7 @@ impl Workload {
             // Two sealers race, sometimes with the same file.
             for byte in [1, 1 + u8::from(self.one_in(2))] {
                 let file = DocumentDigest::from_bytes([byte; 32]);
-                let seal =
-                    DocumentCommand::RecordSeal(SealedFile { series, number, document, file });
+                let seal = Action::RecordSeal(SealedFile { series, number, document, file });
                 self.spawn_call(seal.into());
             }
             if self.one_in(2) {

@@ -19,10 +19,11 @@ use openraft::AsyncRuntime;
 use rand::RngExt;
 use stampede_consensus::{Consistency, RetryReason, SubmitError};
 use stampede_domain::series::SeriesTerms;
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerView, Order, OrderId, Outcome, PaymentId,
-    PaymentName, PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode,
-    SettlementReference, StampNumber,
+    AccountId, Action, Command, DocumentDigest, Gateway, LedgerView, Order, OrderId, Outcome,
+    PaymentId, PaymentName, PaymentOutcome, PaymentReport, PolicyTerms, Quantity, Refusal, Reply,
+    Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use stampede_testkit::runtime::SimRuntime;
 
@@ -122,8 +123,10 @@ impl Workload {
         for terms in self.series.iter() {
             let mut is_open = false;
             while !is_open && !self.world.is_violated() {
-                is_open =
-                    self.call_with_retries(Command::OpenSeries(terms.clone())).await.is_some();
+                is_open = self
+                    .call_with_retries(Command::new(Action::OpenSeries(terms.clone())))
+                    .await
+                    .is_some();
             }
         }
     }
@@ -143,12 +146,12 @@ impl Workload {
     /// issued.
     pub async fn sells(&self, node_id: u64, within: Duration) -> bool {
         let order = OrderId::from_bytes(self.world.draw(RngStream::Workload, |rng| rng.random()));
-        let place = Command::PlaceOrder {
+        let place = Command::new(Action::PlaceOrder {
             order,
             account: AccountId::new("portal-1").expect("plain"),
             series: self.series[0].code(),
             quantity: Quantity::new(1).expect("in range"),
-        };
+        });
         let placed = self.call(node_id, vec![place], within).await;
         if !matches!(placed.as_slice(), [Answer::Replied(_)]) {
             return false;
@@ -162,12 +165,14 @@ impl Workload {
         let order = OrderId::from_bytes(self.world.draw(RngStream::Workload, |rng| rng.random()));
         let series = self.series[usize::from(self.one_in(5))].code();
         let quantity = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=5));
-        let place = |quantity| Command::PlaceOrder {
-            order,
-            account: reseller_of(order)
-                .unwrap_or_else(|| AccountId::new("portal-1").expect("plain")),
-            series,
-            quantity: Quantity::new(quantity).expect("in range"),
+        let place = |quantity| {
+            Command::new(Action::PlaceOrder {
+                order,
+                account: reseller_of(order)
+                    .unwrap_or_else(|| AccountId::new("portal-1").expect("plain")),
+                series,
+                quantity: Quantity::new(quantity).expect("in range"),
+            })
         };
         if self.one_in(20) {
             // A concurrent request with the same id and another body. At most one may be accepted.
@@ -205,10 +210,10 @@ impl Workload {
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Cancel => {
-                self.call_with_retries(Command::CancelOrder { order }).await;
+                self.call_with_retries(Command::new(Action::CancelOrder { order })).await;
             }
             Intent::CancelAndPay => {
-                self.spawn_call(Command::CancelOrder { order });
+                self.spawn_call(Command::new(Action::CancelOrder { order }));
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
@@ -238,10 +243,12 @@ impl Workload {
     /// Reports a payment several times, in independent calls, as a gateway does.
     async fn notify(&self, order: OrderId, which: &str, amount_idr: u64) {
         let payment = payment_of(order, which);
-        let notice = |amount_idr| Command::RecordPayment {
-            payment: payment.clone(),
-            order,
-            amount: Rupiah::payment(i64::try_from(amount_idr).expect("small")).expect("in range"),
+        let notice = |amount_idr| {
+            Command::from(PaymentReport::new(
+                payment.clone(),
+                order,
+                Rupiah::payment(i64::try_from(amount_idr).expect("small")).expect("in range"),
+            ))
         };
         if self.one_in(25) {
             self.spawn_call(notice(amount_idr + FACE_VALUE_IDR));
@@ -269,7 +276,13 @@ impl Workload {
         } else if self.one_in(10) {
             sleep(Duration::from_millis(VOID_WINDOW_MS.into())).await;
         }
-        let reply = self.call_with_retries(Command::VoidOrder { order }).await;
+        let reply = self
+            .call_with_retries(Command::new(Action::VoidOrder {
+                order,
+                paid_by: None,
+                is_seller_fault: false,
+            }))
+            .await;
         // Nothing is due if a reversal came first, and the API refuses to settle an amount of 0.
         if let Some(Reply { outcome: Outcome::OrderVoided { refund }, .. }) = reply
             && refund > Rupiah::ZERO
@@ -289,22 +302,17 @@ impl Workload {
             // A reseller's other orders race for the same stamps, and sometimes for the same
             // document.
             let command = match reseller_of(order).filter(|_| number % 2 == 1) {
-                Some(account) => Command::StampFromAccount {
-                    account,
-                    document: document(number + order.as_bytes()[1] % 32),
-                },
-                None => Command::StampDocument { order, document: document(number) },
+                Some(account) => stamp(
+                    StampSource::Account(account),
+                    document(number + order.as_bytes()[1] % 32),
+                ),
+                None => stamp(StampSource::Order(order), document(number)),
             };
             self.call_with_retries(command).await;
         }
         if self.one_in(2) {
-            let document = document(0);
-            let again = Command::StampDocument { order, document };
-            self.call_with_retries(
-                reseller_of(order)
-                    .map_or(again, |account| Command::StampFromAccount { account, document }),
-            )
-            .await;
+            let source = reseller_of(order).map_or(StampSource::Order(order), StampSource::Account);
+            self.call_with_retries(stamp(source, document(0))).await;
         }
     }
 
@@ -313,10 +321,12 @@ impl Workload {
         if self.one_in(2) {
             return;
         }
-        let settle = |reference: &str, amount_idr| Command::SettleRefund {
-            payment: payment.clone(),
-            amount: Rupiah::from_idr(amount_idr),
-            reference: SettlementReference::new(reference).expect("plain"),
+        let settle = |reference: &str, amount_idr| {
+            Command::new(Action::SettleRefund {
+                payment: payment.clone(),
+                amount: Rupiah::from_idr(amount_idr),
+                reference: SettlementReference::new(reference).expect("plain"),
+            })
         };
         if self.one_in(8) {
             self.spawn_call(settle("t2", amount_idr));
@@ -332,7 +342,7 @@ impl Workload {
             .world
             .draw(RngStream::Workload, |rng| (rng.random_range(1..=3), rng.random_range(1..=100)));
         let terms = PolicyTerms::new(version, percent, VOID_WINDOW_MS).expect("in range");
-        self.call_with_retries(Command::SetPolicy(terms)).await;
+        self.call_with_retries(Command::new(Action::SetPolicy(terms))).await;
     }
 
     /// Retries the request on random members until one replies or the attempts run out.
@@ -446,8 +456,10 @@ impl Workload {
     /// Checks that low disk space rejects only new orders, and none that comes with a payment.
     fn check_disk_low_rejection(&self, commands: &[Command]) {
         self.world.count("calls refused for low disk space");
-        let places = commands.iter().any(|command| matches!(command, Command::PlaceOrder { .. }));
-        let pays = commands.iter().any(|command| matches!(command, Command::RecordPayment { .. }));
+        let places =
+            commands.iter().any(|command| matches!(command.action, Action::PlaceOrder { .. }));
+        let pays =
+            commands.iter().any(|command| matches!(command.action, Action::RecordPayment(_)));
         if !places || pays {
             self.world.violate("WrongCallRefusedForDiskSpace", format!("{commands:?}"));
         }
@@ -500,9 +512,13 @@ fn reseller_of(order: OrderId) -> Option<AccountId> {
 }
 
 /// The first payment of an order.
+fn stamp(source: StampSource, document: DocumentDigest) -> Command {
+    Action::StampDocument { source, document, reference: None }.into()
+}
+
 fn pay(order: OrderId, amount_idr: u64) -> Command {
     let amount = Rupiah::from_idr(amount_idr);
-    Command::RecordPayment { payment: payment_of(order, "p"), order, amount }
+    PaymentReport::new(payment_of(order, "p"), order, amount).into()
 }
 
 fn payment_of(order: OrderId, which: &str) -> PaymentName {

@@ -2,7 +2,7 @@
 
 use rand::RngExt;
 use stampede_domain::series::StateChange;
-use stampede_domain::{Command, SeriesState};
+use stampede_domain::{Action, Command, SeriesState};
 
 use super::Workload;
 use crate::world::{RngStream, sleep};
@@ -16,7 +16,9 @@ impl Workload {
     pub(super) async fn stop_series(self) {
         let round: u64 = self.world.draw(RngStream::Workload, |rng| rng.random_range(0..3));
         let series = self.series[1].code();
-        let set = |state, version| Command::SetSeriesState(StateChange { series, state, version });
+        let set = |state, version| {
+            Command::new(Action::SetSeriesState(StateChange { series, state, version }))
+        };
         let pause = set(SeriesState::Paused, 2 * round + 1);
 
         self.call_with_retries(pause.clone()).await;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use stampede_domain::{
-    Command, CorrectionReason, OrderId, Outcome, PaymentDetails, ReversalKind, ReversedAmount,
-    Rupiah, SettlementReference,
+    Action, Command, CorrectionReason, OrderId, Outcome, PaymentDetails, PaymentReport,
+    ReversalKind, ReversedAmount, Rupiah, SettlementReference,
 };
 use stampede_testkit::runtime::SimRuntime;
 
@@ -23,12 +23,12 @@ impl Workload {
             other_ids: vec![payment_of(order, "alias").payment_id],
             ..PaymentDetails::default()
         };
-        self.call_with_retries(Command::record_payment(
-            payment.clone(),
+        self.call_with_retries(Command::from(PaymentReport {
+            name: payment.clone(),
             order,
-            Rupiah::from_idr(price_idr + FEE_IDR),
+            amount: Rupiah::from_idr(price_idr + FEE_IDR),
             details,
-        ))
+        }))
         .await;
         let workload = self.clone();
         SimRuntime::spawn(async move {
@@ -37,7 +37,13 @@ impl Workload {
             } else if workload.one_in(2) {
                 workload.void(order).await;
             } else {
-                workload.call_with_retries(Command::VoidForSellerFault { order }).await;
+                workload
+                    .call_with_retries(Command::new(Action::VoidOrder {
+                        order,
+                        paid_by: None,
+                        is_seller_fault: true,
+                    }))
+                    .await;
             }
         });
         let part = ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR * 3 / 4));
@@ -46,8 +52,12 @@ impl Workload {
             ("c1", ReversalKind::Chargeback, ReversedAmount::Whole),
         ] {
             let reference = SettlementReference::new(reference).expect("plain");
-            let reverse =
-                Command::ReversePayment { payment: payment.clone(), reference, kind, amount };
+            let reverse = Command::new(Action::ReversePayment {
+                payment: payment.clone(),
+                reference,
+                kind,
+                amount,
+            });
             while !self.one_in(2) {
                 self.call_with_retries(reverse.clone()).await;
             }
@@ -61,22 +71,23 @@ impl Workload {
         self.call_with_retries(pay(order, amount.as_idr())).await;
 
         let reference = SettlementReference::new("t1").expect("plain");
-        let settle = Command::SettleRefund { payment: payment.clone(), amount, reference };
+        let settle =
+            Command::new(Action::SettleRefund { payment: payment.clone(), amount, reference });
         let Some(settled) = self.call_with_retries(settle).await else { return };
         if settled.outcome != Outcome::RefundSettled {
             return;
         }
 
-        let reverse = Command::ReversePayment {
+        let reverse = Command::new(Action::ReversePayment {
             payment: payment.clone(),
             reference: SettlementReference::new("r1").expect("plain"),
             kind: ReversalKind::Refund,
             amount: ReversedAmount::Whole,
-        };
+        });
         let Some(reversed) = self.call_with_retries(reverse).await else { return };
         let entry = reversed.place;
         let reason = CorrectionReason::new("paid twice").expect("plain");
-        self.call_with_retries(Command::CorrectEntry { payment, entry, reason }).await;
+        self.call_with_retries(Command::new(Action::CorrectEntry { payment, entry, reason })).await;
     }
 
     pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
@@ -85,11 +96,11 @@ impl Workload {
         let member = self.random_member();
         let answers = self.call(member, vec![mistyped.clone()], Duration::from_secs(1)).await;
         let [Answer::Replied(wrong)] = answers.as_slice() else { return };
-        let correct = Command::CorrectEntry {
+        let correct = Command::new(Action::CorrectEntry {
             payment,
             entry: wrong.place,
             reason: CorrectionReason::new("mistyped").expect("plain"),
-        };
+        });
         if self
             .call_with_retries(correct.clone())
             .await

@@ -3,7 +3,9 @@
 use prost::Message;
 use stampede_domain::payment::clerk_record::{ClerkRecord, CorrectedEntry, EntryContent};
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
-use stampede_domain::{Change, Command, OrderId, Place, Refund, Rupiah, SettlementReference};
+use stampede_domain::{
+    Action, Change, Command, OrderId, Place, Refund, Rupiah, SettlementReference,
+};
 use stampede_storage::codec;
 use stampede_storage::codec::Encoding;
 use stampede_storage::digest::EncodedRecord;
@@ -13,8 +15,12 @@ use crate::support::payment_name;
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let entry = Place { log_index: 9, offset: 2 };
-    let allow = Command::AllowEntry { payment: payment_name(5), entry };
-    let retry = Command::from(RefundCommand::AsOf(300, payment_name(5), RefundStep::Retry));
+    let allow = Command::new(Action::AllowEntry { payment: payment_name(5), entry });
+    let retry = Command::from(RefundCommand {
+        payment: payment_name(5),
+        step: RefundStep::Retry,
+        read_index: Some(300),
+    });
     let mut all = Vec::new();
     for command in [allow, retry] {
         let stored = codec::command_to_proto(&command);

@@ -6,11 +6,12 @@ use stampede_domain::caller::{Caller, Credential, Role, ShortText};
 use stampede_domain::cluster::{ClusterCommand, ClusterOutcome, ClusterState};
 use stampede_domain::serial_keys::KeyRotation;
 use stampede_domain::series::{SerialGap, SeriesTerms};
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Change, Command, Correction, CorrectionReason, DrillId, FeatureLevel, LedgerTime,
-    LedgerView, MemoryLedger, Order, Outcome, Payment, PaymentDetails, Place, Refund, Refusal,
-    Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals,
-    apply,
+    AccountId, Action, Change, Command, Correction, CorrectionReason, DrillId, FeatureLevel,
+    LedgerTime, LedgerView, MemoryLedger, Order, Outcome, Payment, PaymentDetails, PaymentReport,
+    Place, Refund, Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series,
+    SettlementReference, StampNumber, Totals, apply,
 };
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede_storage::codec::Encoding;
@@ -19,8 +20,8 @@ use stampede_storage::{CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta, place, series, totals};
 use crate::support::{
-    document, open_series, order_id, payment_name, place_order, record_payment, series_code,
-    settle_refund,
+    cancel_order, document, open_series, order_id, payment_name, place_order, record_payment,
+    series_code, settle_refund,
 };
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
@@ -55,10 +56,11 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 fn from_account() -> AuditRecord {
-    let command = Command::StampFromAccount {
-        account: AccountId::new("portal-1").unwrap(),
+    let command = Command::new(Action::StampDocument {
+        source: StampSource::Account(AccountId::new("portal-1").unwrap()),
         document: document(9),
-    };
+        reference: None,
+    });
     let number = StampNumber::new(1_040).unwrap();
     let outcomes = [
         Outcome::Refused(Refusal::BalanceExhausted),
@@ -115,29 +117,42 @@ fn undone() -> (MemoryLedger, AuditRecord) {
         exclusive_id: Some(payment_name(9).payment_id),
         method: None,
     };
-    let reverse = |payment, reference, kind, amount| Command::ReversePayment {
-        payment: payment_name(payment),
-        reference: SettlementReference::new(reference).unwrap(),
-        kind,
-        amount,
+    let reverse = |payment, reference, kind, amount| {
+        Command::new(Action::ReversePayment {
+            payment: payment_name(payment),
+            reference: SettlementReference::new(reference).unwrap(),
+            kind,
+            amount,
+        })
     };
-    let correct = |offset| Command::CorrectEntry {
-        payment: payment_name(2),
-        entry: at(offset),
-        reason: CorrectionReason::new("salah ketik").unwrap(),
+    let correct = |offset| {
+        Command::new(Action::CorrectEntry {
+            payment: payment_name(2),
+            entry: at(offset),
+            reason: CorrectionReason::new("salah ketik").unwrap(),
+        })
     };
     let commands = vec![
         open_series(0),
         place_order(2),
         place_order(4),
-        Command::record_payment(payment_name(1), order_id(2), idr(30_141), details),
+        Command::from(PaymentReport {
+            name: payment_name(1),
+            order: order_id(2),
+            amount: idr(30_141),
+            details,
+        }),
         record_payment(2, 2, 5),
         settle_refund(2, 5),
         correct(5),
         correct(4),
         reverse(8, "c1", ReversalKind::Chargeback, ReversedAmount::Part(idr(15_000))),
         record_payment(3, 4, 50_000),
-        Command::VoidForSellerFault { order: order_id(4) },
+        Command::new(Action::VoidOrder {
+            order: order_id(4),
+            paid_by: None,
+            is_seller_fault: true,
+        }),
         reverse(3, "r1", ReversalKind::Refund, ReversedAmount::Total(idr(7))),
         reverse(3, "r2", ReversalKind::Refund, ReversedAmount::Whole),
     ];
@@ -199,7 +214,7 @@ pub(super) fn rotated_totals() -> Totals {
 }
 
 pub(super) fn rotation() -> AuditBody {
-    let command = Command::RotateSerialKey { from: [1; 8], to: [2; 8] };
+    let command = Command::new(Action::RotateSerialKey { from: [1; 8], to: [2; 8] });
     let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone()]);
     let reply = Reply { place: place(12), replayed: false, outcome: Outcome::SerialKeyRotated };
     AuditBody::Commands {
@@ -215,14 +230,17 @@ pub(super) fn restore() -> AuditBody {
             .unwrap();
     let executed = [
         (
-            Command::RecordRestore { old_cluster: [5; 16], at_ms: 1_725_000_000_001 },
+            Command::new(Action::RecordRestore { old_cluster: [5; 16], at_ms: 1_725_000_000_001 }),
             Outcome::RestoreRecorded,
         ),
         (
-            Command::SkipSerials { series: series_code(1), floor: GAP.end },
+            Command::new(Action::SkipSerials { series: series_code(1), floor: GAP.end }),
             Outcome::SerialsSkipped(GAP),
         ),
-        (Command::OpenSeries(terms.with_floor(Some(0)).unwrap()), Outcome::SeriesOpened),
+        (
+            Command::new(Action::OpenSeries(terms.with_floor(Some(0)).unwrap())),
+            Outcome::SeriesOpened,
+        ),
     ];
     let batch = CommandBatch::new(
         LedgerTime(1_725_000_000_000),
@@ -249,9 +267,7 @@ fn attributed() -> AuditBody {
     let callers = callers
         .map(|(role, credential)| Caller::new(role, "any", credential).unwrap())
         .chain([portal()]);
-    let given: Vec<_> = callers
-        .map(|caller| Command::CancelOrder { order: order_id(1) }.given_by(caller))
-        .collect();
+    let given: Vec<_> = callers.map(|caller| cancel_order(1).given_by(caller)).collect();
     let reply = Reply {
         place: place(12),
         replayed: false,

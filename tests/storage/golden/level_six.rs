@@ -2,7 +2,7 @@
 
 use prost::Message;
 use stampede_domain::series::{StateChange, StateSetting};
-use stampede_domain::{Command, Outcome, Reply, Series, SeriesState};
+use stampede_domain::{Action, Command, Outcome, Reply, Series, SeriesState};
 use stampede_storage::codec;
 use stampede_storage::codec::Encoding;
 
@@ -13,7 +13,7 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = Vec::new();
     for state in SeriesState::ALL {
         let change = StateChange { series: series_code(1), state, version: 5 };
-        let command = Command::SetSeriesState(change);
+        let command = Command::new(Action::SetSeriesState(change));
         let stored = codec::command_to_proto(&command);
         assert_eq!(codec::command_from_proto(&stored).unwrap(), command);
         all.push(("change of a series' state", stored.encode_to_vec()));

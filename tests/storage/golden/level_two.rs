@@ -10,17 +10,17 @@ use stampede_domain::recovery::{
     LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms,
 };
 use stampede_domain::refund::approval::ManualEntry;
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
+use stampede_domain::stamping::StampSource;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
-    PaymentDetails, Place, Quantity, ReversedAmount, Role, Rupiah, SerialRange,
-    SettlementReference, StampNumber,
+    AccountId, Action, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime,
+    MemoryLedger, PaymentDetails, PaymentReport, Place, Quantity, ReversedAmount, Role, Rupiah,
+    SerialRange, SettlementReference, StampNumber,
 };
 use stampede_storage::audit::{AuditBody, AuditedCommand};
 use stampede_storage::digest::EncodedRecord;
@@ -62,7 +62,7 @@ fn commands() -> Vec<Command> {
     };
     vec![
         open_series(0),
-        Command::SkipSerials { series, floor: 40 },
+        Command::new(Action::SkipSerials { series, floor: 40 }),
         RecoveryCommand::Begin(RecoveryTerms {
             holds_traffic: true,
             knows_all_series: true,
@@ -102,8 +102,8 @@ fn refund_commands() -> Vec<Command> {
     vec![
         open_series(0),
         place_order(2),
-        Command::record_payment(payment_name(2), order_id(2), amount, details),
-        Command::from(RefundCommand::SetPolicy(policy)).given_by(admin),
+        Command::from(PaymentReport { name: payment_name(2), order: order_id(2), amount, details }),
+        Command::from(Action::SetRefundPolicy(policy)).given_by(admin),
         of_2(RefundStep::Approve(ManualEntry::Settlement { amount, reference: id("t1") }))
             .given_by(admin),
         of_2(RefundStep::Start { number: 1, channel: Channel::Refund, amount }),
@@ -137,7 +137,7 @@ fn document_commands() -> Vec<Command> {
     let reference = |text| DocumentRef::new(text).unwrap();
     let number = |number| StampNumber::new(number).unwrap();
     let stamp = |source, text| {
-        Command::from(DocumentCommand::Stamp { source, document, reference: reference(text) })
+        Command::from(Action::StampDocument { source, document, reference: Some(reference(text)) })
     };
     let sealed = |byte| SealedFile {
         series,
@@ -159,9 +159,9 @@ fn document_commands() -> Vec<Command> {
         record_payment(2, 2, 30_000),
         stamp(StampSource::Order(order), "INV/2024:7"),
         stamp(StampSource::Account(AccountId::new("portal-1").unwrap()), "b"),
-        Command::from(DocumentCommand::RecordSeal(sealed(8)))
+        Command::from(Action::RecordSeal(sealed(8)))
             .given_by(Caller::new(Role::Sealer, "s1", Credential::ApiKey).unwrap()),
-        Command::SkipSerials { series, floor: 40 },
+        Command::new(Action::SkipSerials { series, floor: 40 }),
         RecoveryCommand::Begin(RecoveryTerms::default()).into(),
         RecoveryCommand::RestoreStamping(lost).into(),
         RecoveryCommand::RestoreSeal(sealed(9)).into(),

@@ -9,8 +9,8 @@ use stampede_domain::books::{
 use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::policy::start_of_day;
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind, ReversedAmount, Rupiah,
-    apply, clamp_time,
+    Action, Command, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind, ReversedAmount,
+    Rupiah, apply, clamp_time,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::ledger::MovementQuery;
@@ -18,8 +18,8 @@ use stampede_storage::{CommandBatch, CommittedEntry, EntryBody, LedgerStore, Roc
 
 use crate::support::{
     Twin, correct_entry, entries, entry, new_ledger, open_database, open_ledger, open_series,
-    order_id, payment_name, place_order, raise_level, record_payment, reference, series_code,
-    settle_refund, stamp_document,
+    payment_name, place_order, raise_level, record_payment, reference, series_code, settle_refund,
+    stamp_document, void_order,
 };
 
 /// 2024-09-02.
@@ -110,12 +110,13 @@ fn assert_lines_sum_their_movements(view: &RocksView, days: Range<u64>) {
 }
 
 fn chargeback(payment: u64) -> Command {
-    Command::ReversePayment {
+    Action::ReversePayment {
         payment: payment_name(payment),
         reference: reference("dispute"),
         kind: ReversalKind::Chargeback,
         amount: ReversedAmount::Whole,
     }
+    .into()
 }
 
 fn fail_transfer(payment: u64, transfer: &str) -> Command {
@@ -133,7 +134,7 @@ fn week() -> Vec<(Vec<Command>, [i64; 2])> {
         record_payment(2, 2, 30_000),
         stamp_document(2, 1),
     ];
-    let void = Command::VoidOrder { order: order_id(0) };
+    let void = void_order(0);
     let correction = correct_entry(payment_name(9), Place { log_index: 1, offset: 0 });
     vec![
         (sales, [45_000, 5_000]),

@@ -5,13 +5,12 @@ use std::collections::BTreeSet;
 use stampede_domain::invariants::{
     Tables as _, Violation, account_indexes_match_records, violations,
 };
-use stampede_domain::stamping::Seals;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::stamping::{Seals, StampSource};
 use stampede_domain::{
-    AccountId, Change, Command, DrillId, FeatureLevel, LedgerView, MemoryLedger, StampNumber,
-    Stamping,
+    AccountId, Action, Change, Command, DrillId, FeatureLevel, LedgerView, MemoryLedger,
+    StampNumber, Stamping,
 };
 use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{CommittedEntry, LedgerStore};
@@ -34,10 +33,10 @@ pub(super) fn random_stamp(dice: &mut Dice, order: u64) -> Command {
     let of_account =
         (dice.below(3) == 0).then(|| StampSource::Account(AccountId::new("portal-1").unwrap()));
     let source = of_account.unwrap_or(StampSource::Order(order_id(order)));
-    DocumentCommand::Stamp {
+    Action::StampDocument {
         source,
         document: document(dice.below(2)),
-        reference: random_reference(dice, 60),
+        reference: Some(random_reference(dice, 60)),
     }
     .into()
 }
@@ -52,7 +51,7 @@ pub(super) fn random_seal(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
     let guessed =
         (series_code(0), StampNumber::new(dice.below(40)).unwrap(), document(dice.below(2)));
     let (series, number, on) = known.map_or(guessed, |it| (it.series, it.number, it.document));
-    DocumentCommand::RecordSeal(SealedFile {
+    Action::RecordSeal(SealedFile {
         series,
         number,
         document: on,

@@ -14,14 +14,14 @@ use stampede_api::events::Reader;
 use stampede_domain::ReversedAmount::{Part, Whole};
 use stampede_domain::portal::endpoint::FeedPosition;
 use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryTerms};
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
+use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::RefundState;
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, LedgerTime, LedgerView as _, Outcome, Payment,
-    PaymentDetails, Refund, Rupiah, SerialRange,
+    AccountId, Action, Command, DrillId, FeatureLevel, LedgerTime, LedgerView as _, Outcome,
+    Payment, PaymentDetails, Refund, Rupiah, SerialRange,
 };
 use stampede_proto::v1::Event;
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
@@ -61,7 +61,7 @@ impl Story {
         self.index += 2;
         let again = commands
             .iter()
-            .filter(|command| !matches!(command, Command::RecordRestore { .. }))
+            .filter(|command| !matches!(command.action, Action::RecordRestore { .. }))
             .cloned()
             .collect();
         let entries =
@@ -267,7 +267,7 @@ async fn portal_hears_whenever_a_refund_comes_to_need_a_destination() {
             daily_cap: idr(100),
             ..RefundPolicy::default()
         };
-        Command::from(RefundCommand::SetPolicy(policy))
+        Command::from(Action::SetRefundPolicy(policy))
     };
     story.one(policy(1, true), &[RELEASED]).await;
 
@@ -327,11 +327,11 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
         .await;
     story.one(void(2), &["order.voided a 2 p2 0", "refund.due a 2 p2 7500"]).await;
     let series = series_code("A24");
-    let restore = Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 };
+    let restore = Command::new(Action::RecordRestore { old_cluster: [1; 16], at_ms: 1 });
     let begin = RecoveryCommand::Begin(RecoveryTerms::default()).into();
     story
         .all(
-            vec![restore, Command::SkipSerials { series, floor: 50 }, begin],
+            vec![restore, Command::new(Action::SkipSerials { series, floor: 50 }), begin],
             &["ledger.restored - 0 - 0"],
         )
         .await;

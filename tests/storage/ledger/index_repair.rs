@@ -6,8 +6,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Quantity, ReversalKind,
-    ReversedAmount, Rupiah,
+    AccountId, Action, Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, PaymentReport,
+    Quantity, ReversalKind, ReversedAmount, Rupiah,
 };
 use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table, in_ledger};
 use stampede_storage::{DataDir, LedgerStore, RocksLedger, crash_point};
@@ -16,9 +16,9 @@ use tempfile::TempDir;
 use crate::log_repair::{assert_repair_refused, contents, repair_command};
 use crate::snapshot::names;
 use crate::support::{
-    Twin, assert_sound, entries, entry, index_faults, open_database, open_ledger, open_series_with,
-    order_id, payment_name, place_order, price_of, raise_level, record_payment, reference,
-    series_code, stamp_document,
+    Twin, assert_sound, cancel_order, entries, entry, index_faults, open_database, open_ledger,
+    open_series_with, order_id, payment_name, place_order, price_of, raise_level, record_payment,
+    reference, series_code, stamp_document,
 };
 
 pub(super) const INDEXES: [u8; 16] = [
@@ -38,13 +38,13 @@ pub(super) const CHANGE: Damage = |db, key, value| {
 /// Gives every index an entry.
 fn trade() -> Vec<Command> {
     let mut commands = vec![open_series_with(0, 0, 99), open_series_with(1, 0, 99), place_order(2)];
-    let of_portal = Command::PlaceOrder {
+    let of_portal = Command::new(Action::PlaceOrder {
         order: order_id(9),
         account: AccountId::new("kiosk.ani").unwrap(),
         series: series_code(1),
         quantity: Quantity::new(3).unwrap(),
-    };
-    commands.extend([of_portal, Command::CancelOrder { order: order_id(9) }]);
+    });
+    commands.extend([of_portal, cancel_order(9)]);
     for order in [0, 7, 14, 1] {
         commands.extend([
             place_order(order),
@@ -52,20 +52,20 @@ fn trade() -> Vec<Command> {
             stamp_document(order, order),
         ]);
     }
-    let details = Box::new(PaymentDetails {
+    let details = PaymentDetails {
         other_ids: vec![PaymentId::new("alias").unwrap()],
         ..PaymentDetails::default()
-    });
-    let payment = payment_name(99);
+    };
+    let name = payment_name(99);
     let order = order_id(1);
     let amount = Rupiah::from_idr(1);
-    commands.push(Command::RecordDetailedPayment { payment, order, amount, details });
-    commands.push(Command::ReversePayment {
+    commands.push(Command::from(PaymentReport { name, order, amount, details }));
+    commands.push(Command::new(Action::ReversePayment {
         payment: payment_name(7),
         reference: reference("cb-1"),
         kind: ReversalKind::Chargeback,
         amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
-    });
+    }));
     commands
 }
 

@@ -6,9 +6,10 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use stampede_domain::invariants::account_indexes_match_records;
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, Correction, DrillId, FeatureLevel, MemoryLedger, Order, OrderId, Outcome,
-    Payment, Place, Quantity, Refund, ReversalKind, ReversedAmount, Rupiah, Stamping,
+    AccountId, Action, Command, Correction, DrillId, FeatureLevel, MemoryLedger, Order, OrderId,
+    Outcome, Payment, Place, Quantity, Refund, ReversalKind, ReversedAmount, Rupiah, Stamping,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::{
@@ -19,7 +20,7 @@ use tempfile::TempDir;
 use crate::support::{
     Dice, Twin, all_pages, assert_sound, correct_entry, document, entries, entry, open_database,
     open_series_with, order_id, payment_name, raise_level, record_payment, reference, series_code,
-    stamp_document,
+    stamp_document, void_order,
 };
 use crate::write_behind::open_small;
 
@@ -36,12 +37,13 @@ fn open_series(number: u64) -> Command {
 
 fn place(order: u64, stamps: u64) -> Command {
     let quantity = Quantity::new(stamps as u32).unwrap();
-    Command::PlaceOrder {
+    Action::PlaceOrder {
         order: order_id(order),
         account: account(order),
         series: series_code(order % 2),
         quantity,
     }
+    .into()
 }
 
 /// Applies the same entries to a ledger on disk and to its twin.
@@ -87,13 +89,14 @@ impl Ledgers {
         let command = match self.dice.below(if is_level_one { 19 } else { 14 }) {
             0..4 => place(order, stamps),
             4..8 => record_payment(payment, order, stamps * 10_000 - self.dice.below(5) / 4),
-            8 => Command::VoidOrder { order: order_id(older) },
+            8 => void_order(older),
             9..14 => stamp_document(older, self.dice.below(200)),
-            14..17 => Command::StampFromAccount {
-                account: account(older),
+            14..17 => Command::new(Action::StampDocument {
+                source: StampSource::Account(account(older)),
                 document: document(self.dice.below(200)),
-            },
-            17 => Command::ReversePayment {
+                reference: None,
+            }),
+            17 => Command::new(Action::ReversePayment {
                 payment: payment_name(older * 2),
                 reference: reference("r"),
                 kind: if older < order / 2 {
@@ -102,7 +105,7 @@ impl Ledgers {
                     ReversalKind::Chargeback
                 },
                 amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
-            },
+            }),
             _ => {
                 let payment = payment_name(payment);
                 let Some(entry) = self.records().peek::<Payment>(&payment).map(|it| it.recorded)
@@ -337,7 +340,11 @@ async fn spent_orders_leave_the_queue_in_any_order() {
         2
     );
     for (number, nth) in [(1, 0), (2, SPENT + 1)] {
-        let stamp = Command::StampFromAccount { account: account(0), document: document(number) };
+        let stamp = Command::new(Action::StampDocument {
+            source: StampSource::Account(account(0)),
+            document: document(number),
+            reference: None,
+        });
         let outcomes = both.run(&ledger, vec![stamp]).await;
         assert!(
             matches!(outcomes[..], [Outcome::StampedFromAccount { order: id, .. }] if id == order_id(order(nth)))
@@ -367,10 +374,12 @@ async fn search_by_reference_reads_only_its_commands_also_those_of_an_earlier_re
     let (dir, mut both) = Ledgers::start(0);
     // These payments name no order, so their refunds are due.
     let payments = (0..200).map(|number| record_payment(number, number, 10_000));
-    let settle = |number, text: &str| Command::SettleRefund {
-        payment: payment_name(number),
-        amount: Rupiah::from_idr(10_000),
-        reference: reference(text),
+    let settle = |number, text: &str| {
+        Command::new(Action::SettleRefund {
+            payment: payment_name(number),
+            amount: Rupiah::from_idr(10_000),
+            reference: reference(text),
+        })
     };
     let others = (10..200).map(|number| settle(number, "trf-10"));
     let old = payments.chain([settle(0, "trf-1")]).chain(others).collect();

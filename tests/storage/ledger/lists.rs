@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use stampede_domain::{AccountId, Command, Quantity};
+use stampede_domain::{AccountId, Action, Command, Quantity};
 use stampede_storage::{
     EndedState, LedgerStore, Page, RocksLedger, SortedKeys, StorageError, count_reads,
 };
 use tempfile::TempDir;
 
 use crate::support::{
-    all_pages, entries, entry, new_ledger, open_series_with, order_id, payment_name,
-    record_payment, series_code,
+    all_pages, cancel_order, entries, entry, new_ledger, open_series_with, order_id, payment_name,
+    record_payment, series_code, void_order,
 };
 
 const ORDERS: u64 = 1_000;
@@ -30,12 +30,12 @@ async fn filled_ledger() -> (TempDir, RocksLedger) {
     all.push(entry(2, 1, vec![open_series_with(0, 0, ORDERS)]));
     for nth in 0..ORDERS {
         let order = nth * 77 % ORDERS;
-        let mut commands = vec![Command::PlaceOrder {
+        let mut commands = vec![Command::new(Action::PlaceOrder {
             order: order_id(order),
             account: account(if SMALL.contains(&order) { "small" } else { "large" }),
             series: series_code(0),
             quantity: Quantity::new(1).unwrap(),
-        }];
+        })];
         if !UNPAID.contains(&order) {
             commands.push(record_payment(order, order, 10_000));
         }
@@ -115,8 +115,8 @@ async fn unpaid_orders_are_listed_by_id_without_reading_the_paid_ones() {
 #[tokio::test]
 async fn ended_orders_are_listed_by_id_without_reading_other_states() {
     let (_dir, ledger) = filled_ledger().await;
-    let mut commands = [900, 5].map(|id| Command::CancelOrder { order: order_id(id) }).to_vec();
-    commands.push(Command::VoidOrder { order: order_id(80) });
+    let mut commands = [900, 5].map(|id| cancel_order(id)).to_vec();
+    commands.push(void_order(80));
     ledger.apply(vec![entry(4 + ORDERS, ORDERS, commands)]).await.unwrap();
 
     let view = ledger.view();

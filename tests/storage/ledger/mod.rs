@@ -18,9 +18,9 @@ mod refunds;
 use std::ops::ControlFlow;
 
 use stampede_domain::{
-    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Payment,
-    PaymentDetails, Place, Policy, Refund, Reply, ReversalKind, ReversedAmount, Rupiah, Series,
-    StampNumber, Stamping,
+    Action, Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Payment,
+    PaymentDetails, PaymentReport, Place, Policy, Refund, Reply, ReversalKind, ReversedAmount,
+    Rupiah, Series, StampNumber, Stamping,
 };
 use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{
@@ -138,19 +138,19 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
                 ..PaymentDetails::default()
             };
             let order = dice.below(6);
-            Command::record_payment(
-                payment,
-                order_id(order),
-                Rupiah::from_idr(price_of(order)),
+            Command::from(PaymentReport {
+                name: payment,
+                order: order_id(order),
+                amount: Rupiah::from_idr(price_of(order)),
                 details,
-            )
+            })
         }
-        4 if number < 2 => Command::ReversePayment {
+        4 if number < 2 => Command::new(Action::ReversePayment {
             payment,
             reference: reference(&earlier.to_string()),
             kind: ReversalKind::Refund,
             amount: ReversedAmount::Part(amount),
-        },
+        }),
         4 | 5 => settle_refund(number, refund.map_or(1, |refund| refund.amount.as_idr())),
         _ => {
             let settled = refund

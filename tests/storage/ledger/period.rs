@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use stampede_api::wire::{self, validate};
 use stampede_domain::{
-    Command, DrillId, FeatureLevel, Gateway, LedgerTime, LedgerView as _, Payment, PaymentName,
-    Refund, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+    Action, Command, DrillId, FeatureLevel, Gateway, LedgerTime, LedgerView as _, Payment,
+    PaymentName, PaymentReport, Refund, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
 };
 use stampede_input::gateway::Source;
 use stampede_input::typed::time::Zone;
@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use super::contents;
 use crate::support::{
     Dice, all_pages, correct_entry, entry, new_ledger, next_index, open_series_with, order_id,
-    payment_name, place_order, price_of, raise_level, record_payment, stamp_document,
+    payment_name, place_order, price_of, raise_level, record_payment, stamp_document, void_order,
 };
 
 const DAYS: u64 = 12;
@@ -57,16 +57,23 @@ fn random_command(dice: &mut Dice, view: &RocksView, day: u64) -> Command {
     let amount = Rupiah::from_idr(price_of(order));
     match (dice.below(14), view.get::<Payment>(&payment).unwrap()) {
         (0..4, _) => place_order(order),
-        (4, _) => Command::VoidOrder { order: order_id(order) },
+        (4, _) => void_order(order),
         (5, _) => record_payment(number, order, 1).in_drill(DrillId::new(1)),
-        (6, Some(known)) => Command::SettleRefund { payment, amount: known.amount, reference },
+        (6, Some(known)) => {
+            Command::new(Action::SettleRefund { payment, amount: known.amount, reference })
+        }
         (7, Some(known)) => correct_entry(payment, known.recorded),
         (8, Some(_)) => {
             let kind = ReversalKind::Refund;
-            Command::ReversePayment { payment, reference, kind, amount: ReversedAmount::Whole }
+            Command::new(Action::ReversePayment {
+                payment,
+                reference,
+                kind,
+                amount: ReversedAmount::Whole,
+            })
         }
         (9, _) => stamp_document(order, 1),
-        _ => Command::RecordPayment { payment, order: order_id(order), amount },
+        _ => Command::from(PaymentReport::new(payment, order_id(order), amount)),
     }
 }
 
@@ -259,12 +266,14 @@ async fn refunds_in_doubt_are_found_without_reading_a_backlog_of_voids() {
     for first in (0..500).step_by(10) {
         sell(&ledger, morning(1), first).await;
     }
-    let voids = (0..500).map(|order| Command::VoidOrder { order: order_id(order) });
+    let voids = (0..500).map(|order| void_order(order));
     apply(&ledger, morning(1), voids.collect()).await;
-    let duplicate = |order: u64| Command::RecordPayment {
-        payment: PaymentName { gateway: Gateway::new("manual").unwrap(), ..payment_name(order) },
-        order: order_id(order),
-        amount: Rupiah::from_idr(price_of(order)),
+    let duplicate = |order: u64| {
+        Command::from(PaymentReport::new(
+            PaymentName { gateway: Gateway::new("manual").unwrap(), ..payment_name(order) },
+            order_id(order),
+            Rupiah::from_idr(price_of(order)),
+        ))
     };
     apply(&ledger, morning(1), [3, 40, 499].map(duplicate).to_vec()).await;
     let view = ledger.view();

@@ -2,7 +2,7 @@
 
 use stampede_domain::portal::PortalName;
 use stampede_domain::refund::policy::start_of_day;
-use stampede_domain::{AccountId, Command, Quantity};
+use stampede_domain::{AccountId, Action, Command, Quantity};
 use stampede_storage::limits::SALES_PORTALS_MAX;
 use stampede_storage::{CommittedEntry, LedgerStore as _, RocksLedger, SalesSum, count_reads};
 use tempfile::TempDir;
@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use super::events::events_of;
 use crate::support::{
     Twin, assert_sound, entries, entry, new_ledger, open_database, open_ledger, open_series_with,
-    order_id, record_payment, series_code,
+    order_id, record_payment, series_code, void_order,
 };
 
 /// Returns a log that sells one stamp in each entry, at the end of day 0. The orders' ids fall, so
@@ -20,12 +20,12 @@ fn sales_log(orders: u64, portal_of: impl Fn(u64) -> String) -> Vec<CommittedEnt
     log.push(entry(2, 1, vec![open_series_with(0, 0, orders)]));
     for nth in 0..orders {
         let order = orders - nth;
-        let place = Command::PlaceOrder {
+        let place = Command::new(Action::PlaceOrder {
             order: order_id(order),
             account: AccountId::new(&format!("{}.buyer", portal_of(nth))).unwrap(),
             series: series_code(0),
             quantity: Quantity::new(1).unwrap(),
-        };
+        });
         log.push(entry(
             3 + nth,
             start_of_day(1).0 - 1,
@@ -68,7 +68,7 @@ async fn events_of_a_small_portal_cost_the_same_reads_on_a_larger_ledger() {
 async fn late_portals_share_a_row_and_a_void_counts_on_the_day_of_the_sale() {
     let portals = SALES_PORTALS_MAX as u64 + 2;
     let mut log = sales_log(portals + 1, |nth| format!("p{}", nth % portals));
-    let void = Command::VoidOrder { order: order_id(1) };
+    let void = void_order(1);
     log.push(entry(4 + portals, start_of_day(1).0, vec![void]));
 
     let (_dir, ledger) = new_ledger();

@@ -7,15 +7,16 @@ use stampede_domain::portal::command::PortalCommand;
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::portal::quota::{Limit, QuotaTerms};
 use stampede_domain::{
-    AccountId, Change, Command, DrillId, FeatureLevel, MemoryLedger, Outcome, Quantity, Refusal,
+    AccountId, Action, Change, Command, DrillId, FeatureLevel, MemoryLedger, Outcome, Quantity,
+    Refusal,
 };
 use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{CommittedEntry, LedgerStore};
 
 use super::{contents, real_records};
 use crate::support::{
-    Dice, Twin, assert_sound, entry, new_ledger, open_ledger, open_series, order_id, raise_level,
-    record_payment, series_code,
+    Dice, Twin, assert_sound, cancel_order, entry, new_ledger, open_ledger, open_series, order_id,
+    raise_level, record_payment, series_code,
 };
 use crate::verifier::violations_once_stored;
 
@@ -40,15 +41,15 @@ fn random_command(dice: &mut Dice, index: u64) -> Command {
             }
             .into()
         }
-        1 => Command::CancelOrder { order: order_id(order) },
-        2 => Command::ExpireOrders { limit: 3 },
+        1 => cancel_order(order),
+        2 => Command::new(Action::ExpireOrders { limit: 3 }),
         3 | 4 => record_payment(order, order, 20_000),
-        _ => Command::PlaceOrder {
+        _ => Command::new(Action::PlaceOrder {
             order: order_id(order),
             account: AccountId::new(ACCOUNTS[usize::try_from(order % 6).unwrap()]).unwrap(),
             series: series_code(0),
             quantity: Quantity::new(2).unwrap(),
-        },
+        }),
     }
 }
 

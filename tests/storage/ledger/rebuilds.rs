@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, LedgerTime, LedgerView, Outcome, PaymentDetails, Rupiah,
+    AccountId, Action, Command, LedgerTime, LedgerView, Outcome, PaymentDetails, PaymentReport,
+    Rupiah,
 };
 use stampede_storage::keys::{self, Table};
 use stampede_storage::ledger::is_lost_copy;
@@ -129,19 +131,24 @@ async fn receiver_and_sender_of_a_snapshot_with_a_faulty_index_are_repaired() {
 
 fn stamp_from_account(number: u64) -> Command {
     let account = AccountId::new("portal-1").unwrap();
-    Command::StampFromAccount { account, document: document(number) }
+    Action::StampDocument {
+        source: StampSource::Account(account),
+        document: document(number),
+        reference: None,
+    }
+    .into()
 }
 
 /// Order 2 has two unused stamps, and its payment has an alias. Order 3 is unpaid.
 async fn node_with_an_aliased_sale() -> Stopped {
     let node = Stopped::new().await;
     let other_ids = vec![payment_name(60).payment_id];
-    let pay = Command::RecordDetailedPayment {
-        payment: payment_name(2),
+    let pay = Command::from(PaymentReport {
+        name: payment_name(2),
         order: order_id(2),
         amount: Rupiah::from_idr(30_000),
-        details: Box::new(PaymentDetails { other_ids, ..PaymentDetails::default() }),
-    };
+        details: PaymentDetails { other_ids, ..PaymentDetails::default() },
+    });
     let commands = vec![pay, stamp_document(1, 20), stamp_document(2, 21), place_order(3)];
     node.open().apply(vec![entry(5, 1, commands)]).await.unwrap();
     node
@@ -158,7 +165,7 @@ fn damage_every_row(node: &Stopped, table: Table, damage: Damage) {
 #[tokio::test]
 async fn row_that_would_change_a_decision_is_rebuilt_first() {
     for (table, damage, command) in [
-        (Table::Expiry, LOSE, Command::ExpireOrders { limit: 10 }),
+        (Table::Expiry, LOSE, Command::new(Action::ExpireOrders { limit: 10 })),
         (Table::Aliases, LOSE, record_payment(60, 2, 30_000)),
         (Table::Aliases, CHANGE, record_payment(60, 2, 30_000)),
         (Table::AccountRows, LOSE, stamp_from_account(22)),

@@ -10,14 +10,14 @@ use stampede_domain::invariants::{account_indexes_match_records, violations};
 use stampede_domain::recovery::{
     LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms,
 };
-use stampede_domain::stamping::Seals;
-use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::recovery::SerialOrigin;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
+use stampede_domain::stamping::{Seals, StampSource};
 use stampede_domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, Order, OrderId, Outcome,
-    PaymentDetails, PaymentOutcome, Refusal, Rupiah, SeriesCode, StampNumber, Stamping,
+    Action, Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, Order, OrderId, Outcome,
+    PaymentDetails, PaymentOutcome, PaymentReport, Refusal, Rupiah, SeriesCode, StampNumber,
+    Stamping,
 };
 use stampede_storage::{CommittedEntry, LedgerStore};
 
@@ -72,10 +72,11 @@ impl World {
     fn restore(&mut self, lost_entries: usize) {
         self.log.truncate(self.log.len() - lost_entries);
         self.twin = Twin::of(&self.log);
-        let skip =
-            |number| Command::SkipSerials { series: series_code(number), floor: self.ceiling };
+        let skip = |number| {
+            Command::new(Action::SkipSerials { series: series_code(number), floor: self.ceiling })
+        };
         self.execute(vec![
-            Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 },
+            Command::new(Action::RecordRestore { old_cluster: [1; 16], at_ms: 1 }),
             skip(0),
             skip(1),
         ]);
@@ -95,9 +96,9 @@ impl World {
     }
 
     fn observe(&mut self, command: &Command, outcome: &Outcome) {
-        match (command, outcome) {
+        match (&command.action, outcome) {
             (
-                Command::RecordPayment { order, .. },
+                Action::RecordPayment(PaymentReport { order, .. }),
                 Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
             ) => {
                 for number in serials.numbers() {
@@ -132,16 +133,13 @@ impl World {
                     }),
                 );
             }
-            (Command::Document(command), Outcome::SealRecorded { .. }) => {
-                let DocumentCommand::RecordSeal(seal) = **command else {
-                    panic!("{command:?} recorded a seal")
-                };
+            (&Action::RecordSeal(seal), Outcome::SealRecorded { .. }) => {
                 let stamping = self.stamping(seal.series, seal.number);
                 self.receipts.extend(
                     self.sale(stamping.order).map(|sale| (sale, Some(stamping), Some(seal))),
                 );
             }
-            (Command::Recovery(command), Outcome::Refused(refusal)) => {
+            (Action::Recovery(command), Outcome::Refused(refusal)) => {
                 let is_receipt = matches!(
                     **command,
                     RecoveryCommand::RestoreSale(_)
@@ -222,7 +220,7 @@ impl World {
             16..18 => random_seal(dice, &self.twin.ledger),
             // A payment is for one order in every history.
             _ => match random_command(dice) {
-                Command::RecordPayment { .. } => {
+                Command { action: Action::RecordPayment(_), .. } => {
                     record_payment(100 + number, number, price + dice.below(2))
                 }
                 command => command,
@@ -240,16 +238,11 @@ impl World {
 
 /// The order and the document that the caller of a stamping knows.
 fn request_of(command: &Command, outcome: &Outcome) -> (OrderId, DocumentDigest) {
-    match (command, outcome) {
-        (Command::StampDocument { order, document }, _) => (*order, *document),
-        (Command::Document(command), _) => match (&**command, outcome) {
-            (DocumentCommand::Stamp { source: StampSource::Order(order), document, .. }, _)
-            | (
-                DocumentCommand::Stamp { document, .. },
-                Outcome::StampedFromAccount { order, .. },
-            ) => (*order, *document),
-            _ => panic!("{command:?} used a stamp"),
-        },
+    match (&command.action, outcome) {
+        (Action::StampDocument { source: StampSource::Order(order), document, .. }, _)
+        | (Action::StampDocument { document, .. }, Outcome::StampedFromAccount { order, .. }) => {
+            (*order, *document)
+        }
         _ => panic!("{command:?} used a stamp"),
     }
 }

@@ -14,9 +14,9 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerView, MemoryLedger, Order, Outcome, Payment,
-    PaymentDetails, Refund, RefundReason, ReversalKind, ReversedAmount, Role, Rupiah,
-    SettlementReference,
+    Action, Caller, Command, Credential, FeatureLevel, LedgerView, MemoryLedger, Order, Outcome,
+    Payment, PaymentDetails, PaymentReport, Refund, RefundReason, ReversalKind, ReversedAmount,
+    Role, Rupiah, SettlementReference,
 };
 use stampede_storage::codec::Encoding;
 use stampede_storage::{CommittedEntry, LedgerStore};
@@ -129,12 +129,20 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
                 ReversedAmount::Whole,
             ];
             let kind = pick(dice, &[ReversalKind::Refund, ReversalKind::Chargeback]);
-            Command::ReversePayment { payment, reference, kind, amount: pick(dice, &amounts) }
+            Command::new(Action::ReversePayment {
+                payment,
+                reference,
+                kind,
+                amount: pick(dice, &amounts),
+            })
         }
         7..13 => RefundStep::FailTransfer { reference: any_reference(dice, ledger, number, true) }
             .into_command(payment),
-        13..16 => Command::SettleRefund { payment, amount: due, reference },
-        16 => pick(dice, &[Command::VoidOrder { order }, Command::VoidForSellerFault { order }]),
+        13..16 => Command::new(Action::SettleRefund { payment, amount: due, reference }),
+        16 => {
+            Action::VoidOrder { order, paid_by: None, is_seller_fault: pick(dice, &[false, true]) }
+                .into()
+        }
         17 if dice.below(2) == 0 => stamp_document(ORDER, pick(dice, &[0, 1, 2])),
         18 => {
             let settled = refund
@@ -171,7 +179,7 @@ fn paid(number: u64, fee: u64) -> Command {
         ..PaymentDetails::default()
     };
     let amount = Rupiah::from_idr(price_of(ORDER) + fee);
-    Command::record_payment(payment_name(number), order_id(ORDER), amount, details)
+    PaymentReport { name: payment_name(number), order: order_id(ORDER), amount, details }.into()
 }
 
 #[derive(Default)]
@@ -204,7 +212,7 @@ impl World {
         let opening = [
             open_series(0),
             open_series(1),
-            RefundCommand::SetPolicy(policy).into(),
+            Action::SetRefundPolicy(policy).into(),
             place_order(ORDER),
         ];
         let commands = opening.into_iter().chain([paid(ORDER, seed % 3 * 2_500)]);
@@ -249,8 +257,8 @@ impl World {
                 "seed {seed}: {command:?}"
             );
         }
-        if let Command::Refund(command) = command.action()
-            && let RefundCommand::Of(_, step) = &**command
+        if let Action::Refund(command) = &command.action
+            && let RefundCommand { step, read_index: None, .. } = &**command
             && !reply.replayed
             && !matches!(reply.outcome, Outcome::Refused(_))
         {

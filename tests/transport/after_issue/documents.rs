@@ -357,7 +357,8 @@ async fn only_the_receipt_of_a_seal_puts_that_seal_back() {
         ));
     }
     let sealed_already = stamped(&mut lost, 2, "").await;
-    let restore = domain::Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 };
+    let restore =
+        domain::Command::new(domain::Action::RecordRestore { old_cluster: [1; 16], at_ms: 1 });
     node.execute(vec![restore, RecoveryCommand::Begin(RecoveryTerms::default()).into()]).await;
 
     let replacement = stamped(&mut node, 3, "").await.code;

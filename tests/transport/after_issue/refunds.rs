@@ -238,10 +238,12 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
     buy(&mut node, 2).await;
     let order = OrderId::parse(&id(2)).unwrap();
-    let pay = |number| domain::Command::RecordPayment {
-        payment: name(&format!("auto-{number}")),
-        order,
-        amount: AMOUNT,
+    let pay = |number| {
+        domain::Command::from(domain::PaymentReport::new(
+            name(&format!("auto-{number}")),
+            order,
+            AMOUNT,
+        ))
     };
     for commands in (0..SKIPPED)
         .map(pay)

@@ -1,7 +1,7 @@
 //! Ids that must not enter the ledger, and those of the same form that it already has.
 
 use serde_json::{Value, json};
-use stampede_domain::{AccountId, Command, OrderId, Quantity, SeriesCode};
+use stampede_domain::{AccountId, Action, Command, OrderId, Quantity, SeriesCode};
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command as Kind;
 use stampede_proto::v1::command_result::Result as CommandResponse;
@@ -25,7 +25,7 @@ async fn store(node: &TestNode, account: &str, id: &str) {
     let account = AccountId::new(account).unwrap();
     let series = SeriesCode::new("AAA").unwrap();
     let quantity = Quantity::new(2).unwrap();
-    node.execute(vec![Command::PlaceOrder { order, account, series, quantity }]).await;
+    node.execute(vec![Command::new(Action::PlaceOrder { order, account, series, quantity })]).await;
 }
 
 #[tokio::test]

@@ -10,8 +10,8 @@ use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError,
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::{
-    Command, FeatureLevel, Gateway, OrderId, PaymentId, PaymentName, ReversalKind, ReversedAmount,
-    Rupiah, SettlementReference,
+    Action, Command, FeatureLevel, Gateway, OrderId, PaymentId, PaymentName, ReversalKind,
+    ReversedAmount, Rupiah, SettlementReference,
 };
 use stampede_gateways::http::{WebhookServer, serve};
 use stampede_gateways::{
@@ -202,14 +202,15 @@ impl Shop {
     }
 
     pub(super) async fn cancel_order(&self) {
-        self.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
+        self.enter(Command::new(Action::CancelOrder { order: OrderId::parse(ORDER).unwrap() }))
+            .await;
     }
 
     /// Records a reversal of the order's Midtrans payment, as a clerk would.
     pub(super) async fn reverse(&self, text: &str, kind: ReversalKind, amount: ReversedAmount) {
         let payment = name("midtrans", ORDER);
         let reference = reference(text);
-        self.enter(Command::ReversePayment { payment, reference, kind, amount }).await;
+        self.enter(Command::new(Action::ReversePayment { payment, reference, kind, amount })).await;
     }
 
     /// Records that a transfer of the order's Midtrans payment has failed, as a clerk would.

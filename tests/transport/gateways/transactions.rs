@@ -4,7 +4,8 @@ use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
 use stampede_domain::{
-    Command, OrderId, PaymentDetails, PaymentId, ReversalKind, ReversedAmount, Rupiah,
+    Command, OrderId, PaymentDetails, PaymentId, PaymentReport, ReversalKind, ReversedAmount,
+    Rupiah,
 };
 
 use super::ORDER;
@@ -18,12 +19,13 @@ fn denied(id: &str) -> Value {
 pub(super) fn by_hand(other_ids: &[&str]) -> Command {
     let other_ids = other_ids.iter().map(|id| PaymentId::new(id).unwrap()).collect();
     let details = PaymentDetails { other_ids, ..PaymentDetails::default() };
-    Command::record_payment(
-        name("midtrans", ORDER),
-        OrderId::parse(ORDER).unwrap(),
-        Rupiah::from_idr(20_000),
+    PaymentReport {
+        name: name("midtrans", ORDER),
+        order: OrderId::parse(ORDER).unwrap(),
+        amount: Rupiah::from_idr(20_000),
         details,
-    )
+    }
+    .into()
 }
 
 #[tokio::test]

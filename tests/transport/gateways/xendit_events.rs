@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 use stampede_domain::refund::key::link_key;
-use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
+use stampede_domain::{
+    Action, Command, OrderId, PaymentReport, ReversalKind, ReversedAmount, Rupiah,
+};
 use stampede_gateways::{Outcome, Source};
 
 use super::ORDER;
@@ -277,7 +279,12 @@ async fn payout_that_settled_a_refund_can_bounce() {
         assert_eq!(shop.notify(&settled("T1")).await, "200 refund_due");
         let payment = name("midtrans", ORDER);
         let amount = Rupiah::from_idr(20_000);
-        shop.enter(Command::SettleRefund { payment, amount, reference: reference("disb-1") }).await;
+        shop.enter(Command::new(Action::SettleRefund {
+            payment,
+            amount,
+            reference: reference("disb-1"),
+        }))
+        .await;
         assert_eq!(
             shop.xendit(&payout("payout.failed", "disb-0", "FAILED")).await,
             "200 recorded",
@@ -369,7 +376,7 @@ async fn payment_that_is_named_by_a_shared_request_is_not_doubled() {
     let mut shop = Shop::start(false).await;
     let payment = name("xendit", "pr-qrpy_1");
     let order = OrderId::parse(ORDER).unwrap();
-    shop.enter(Command::RecordPayment { payment, order, amount: Rupiah::from_idr(20_000) }).await;
+    shop.enter(Command::from(PaymentReport::new(payment, order, Rupiah::from_idr(20_000)))).await;
     assert_eq!(shop.xendit(&requested("qrpy_1", "QR_CODE", "MULTIPLE_USE")).await, "200 reversed");
     assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
     shop.stop().await;
@@ -409,12 +416,12 @@ async fn end_of_a_transfer_that_a_clerk_may_have_recorded_needs_review() {
         (ReversalKind::Refund, event("refund.failed", failed)),
     ] {
         let mut shop = paid().await;
-        let by_clerk = Command::ReversePayment {
+        let by_clerk = Command::new(Action::ReversePayment {
             payment: name("xendit", "py-1"),
             reference: reference("letter-7"),
             kind,
             amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
-        };
+        });
         shop.enter(by_clerk).await;
         let (_, response) = shop.send("xendit", &body).await;
         assert!(response["message"].as_str().unwrap().contains("letter-7"), "{response}");
@@ -432,7 +439,7 @@ async fn refund_that_is_taken_for_a_settled_payout_needs_review() {
         let payment = name("xendit", "py-1");
         let amount = Rupiah::from_idr(20_000);
         let reference = reference(settled_as);
-        shop.enter(Command::SettleRefund { payment, amount, reference }).await;
+        shop.enter(Command::new(Action::SettleRefund { payment, amount, reference })).await;
 
         let refund = json!({"id": "rfd-1", "payment_id": "py-1", "amount": 20_000});
         assert_eq!(shop.xendit(&event("refund.succeeded", refund)).await, "200 reversal");

@@ -15,7 +15,9 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::WatchSenderOf;
 use parking_lot::Mutex;
 use stampede_base::trace::Spans;
-use stampede_domain::{AccountId, Command, OrderId, Outcome, Place, Quantity, Reply, SeriesCode};
+use stampede_domain::{
+    AccountId, Action, Command, OrderId, Outcome, Place, Quantity, Reply, SeriesCode,
+};
 use stampede_testkit::runtime::{SimRuntime, run_seeded};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
@@ -38,7 +40,7 @@ pub(crate) const SHORT: Duration = Duration::from_millis(50);
 const TICK: Duration = Duration::from_millis(1);
 
 /// A command of the class that is shed last.
-pub(crate) const CONFIRMATION: Command = Command::ExpireOrders { limit: 1 };
+pub(crate) const CONFIRMATION: Command = Command::new(Action::ExpireOrders { limit: 1 });
 
 pub(crate) const ME: u64 = 1;
 pub(crate) const OTHER: u64 = 2;
@@ -280,11 +282,11 @@ pub(crate) fn place_order() -> Command {
     let account = AccountId::new("portal").expect("valid");
     let series = SeriesCode::new("A24").expect("valid");
     let quantity = Quantity::new(1).expect("valid");
-    Command::PlaceOrder { order: OrderId::from_bytes([7; 16]), account, series, quantity }
+    Action::PlaceOrder { order: OrderId::from_bytes([7; 16]), account, series, quantity }.into()
 }
 
 pub(crate) fn cancel_order() -> Command {
-    Command::CancelOrder { order: OrderId::from_bytes([7; 16]) }
+    Action::CancelOrder { order: OrderId::from_bytes([7; 16]) }.into()
 }
 
 pub(crate) fn done() -> ScriptedOutcome {

@@ -1,6 +1,6 @@
 //! The search for other spellings, and when it needs the audit trail.
 
-use stampede_domain::{Quantity, SeriesCode};
+use stampede_domain::{Command, Quantity, SeriesCode};
 use stampede_storage::{
     CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, LogPosition, RocksLedger,
     count_reads,
@@ -11,11 +11,13 @@ use super::*;
 
 /// Places one order for each account.
 async fn add_accounts(ledger: &RocksLedger, ids: impl IntoIterator<Item = String>) {
-    let place = |(order, id): (u128, String)| Command::PlaceOrder {
-        order: OrderId::from_bytes(order.to_le_bytes()),
-        account: AccountId::new(&id).unwrap(),
-        series: SeriesCode::new("CPN").unwrap(),
-        quantity: Quantity::new(1).unwrap(),
+    let place = |(order, id): (u128, String)| {
+        Command::new(Action::PlaceOrder {
+            order: OrderId::from_bytes(order.to_le_bytes()),
+            account: AccountId::new(&id).unwrap(),
+            series: SeriesCode::new("CPN").unwrap(),
+            quantity: Quantity::new(1).unwrap(),
+        })
     };
     let commands: Vec<Command> = (10_000_u128..).zip(ids).map(place).collect();
     let entry = CommittedEntry {

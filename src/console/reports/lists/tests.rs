@@ -4,7 +4,8 @@ use std::path::Path;
 
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    Command, Gateway, OrderId, PaymentId, PaymentName, Quantity, SeriesCode, StampNumber,
+    Action, Command, Gateway, OrderId, PaymentId, PaymentName, PaymentReport, Quantity, SeriesCode,
+    StampNumber,
 };
 use stampede_storage::{
     CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, LogPosition, MemoryBudget,
@@ -22,22 +23,23 @@ fn order_id(order: u64) -> OrderId {
 fn pay(order: u64, id: &str, amount_idr: u64) -> Command {
     let gateway = Gateway::new(if order % 500 == 9 { "rare" } else { "bank" }).unwrap();
     let payment_id = PaymentId::new(&format!("{id}-{order}")).unwrap();
-    Command::RecordPayment {
-        payment: PaymentName { gateway, payment_id },
-        order: order_id(order),
-        amount: Rupiah::from_idr(amount_idr),
-    }
+    PaymentReport::new(
+        PaymentName { gateway, payment_id },
+        order_id(order),
+        Rupiah::from_idr(amount_idr),
+    )
+    .into()
 }
 
 /// Places an order, which is paid once, twice, too little or not at all.
 fn sale(order: u64, series: SeriesCode) -> Vec<Command> {
     let account = if order % 300 == 7 { "shop.small" } else { "shop.large" };
-    let mut commands = vec![Command::PlaceOrder {
+    let mut commands = vec![Command::new(Action::PlaceOrder {
         order: order_id(order),
         account: AccountId::new(account).unwrap(),
         series,
         quantity: Quantity::new(1).unwrap(),
-    }];
+    })];
     if order % 200 == 7 {
         commands.push(pay(order, "short", 1));
     } else if order % 400 != 3 {
@@ -54,7 +56,7 @@ pub(in crate::reports) async fn open_ledger(dir: &Path) -> RocksLedger {
     let series = SeriesCode::new("CPN").unwrap();
     let first = StampNumber::new(0).unwrap();
     let terms = SeriesTerms::new(series, first, 99_999, PRICE_IDR, 3_000, [7; 8]).unwrap();
-    let mut commands = vec![Command::OpenSeries(terms)];
+    let mut commands = vec![Command::new(Action::OpenSeries(terms))];
     commands.extend((1..=2_000).flat_map(|order| sale(order, series)));
     commands.push(pay(7, "late", PRICE_IDR));
 

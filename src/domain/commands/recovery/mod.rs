@@ -8,7 +8,7 @@ mod set_leases;
 
 use super::Step;
 use crate::caller::Caller;
-use crate::command::Command;
+use crate::command::Action;
 use crate::decision::{Decision, Outcome, Refusal};
 use crate::description::Hold;
 use crate::ledger::{Change, LedgerView, Overlay};
@@ -44,9 +44,9 @@ pub(super) fn decide<V: LedgerView>(
 /// Repeated requests are refused too, because their replies would contain genuine codes.
 pub(super) fn refusal<V: LedgerView>(
     view: &V,
-    command: &Command,
+    action: &Action,
 ) -> Result<Option<Refusal>, V::Error> {
-    let is_traffic = match command.describe().hold {
+    let is_traffic = match action.describe().hold {
         Hold::Never => return Ok(None),
         Hold::InRehearsal => false,
         Hold::WithTraffic => true,

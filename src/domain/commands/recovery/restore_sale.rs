@@ -6,13 +6,12 @@
 //! lacks is recorded by the ordinary rules.
 
 use super::{Draft, Step, done};
-use crate::commands::record_payment::{self, Report};
-use crate::commands::{correct_entry, find_payment};
+use crate::commands::{correct_entry, find_payment, record_payment};
 use crate::decision::{Decision, Outcome, Refusal};
 use crate::ledger::{Change, LedgerView};
 use crate::names::{AccountId, OrderId, PaymentName, Rupiah, StampNumber};
 use crate::order::{Issue, Order, OrderState};
-use crate::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome};
+use crate::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome, PaymentReport};
 use crate::recovery::{LostSale, RecoveryOutcome, SaleEffects};
 use crate::refund::Refund;
 use crate::series::{SerialRange, Series};
@@ -40,12 +39,7 @@ pub(super) fn decide<V: LedgerView>(
     if sale.account.as_ref().is_some_and(|account| *account != order.account) {
         return refused(Refusal::ReceiptConflict);
     }
-    let report = Report {
-        name: &sale.payment,
-        order: sale.order,
-        amount: sale.amount,
-        details: &sale.details,
-    };
+    let report = sale.report();
     let found = record_payment::find_recorded(view, step, &report)?;
     let is_same_sale = |issue: &&Issue| {
         order.serials() == Some(sale.serials) || issue.paid_by == sale.payment || found.is_some()
@@ -235,7 +229,7 @@ const fn has_issued_stamps(effects: &SaleEffects) -> bool {
 fn record<V: LedgerView>(
     draft: &mut Draft<'_, V>,
     step: Step,
-    report: &Report<'_>,
+    report: &PaymentReport,
     serials: Option<SerialRange>,
     effects: &mut SaleEffects,
 ) -> Result<Result<(), Refusal>, V::Error> {
@@ -262,11 +256,11 @@ fn record_again<V: LedgerView>(
     let Outcome::EntryCorrected(correction) = outcome else { return Ok(Err(refusal_of(&outcome))) };
     effects.corrected = Some(*correction);
     let details = PaymentDetails { fee, ..payment.details() };
-    let report = Report {
-        name: &payment.name,
+    let report = PaymentReport {
+        name: payment.name.clone(),
         order: payment.order,
         amount: payment.amount,
-        details: &details,
+        details,
     };
     record(draft, step, &report, serials, effects)
 }

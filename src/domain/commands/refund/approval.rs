@@ -5,7 +5,7 @@
 
 use super::done;
 use crate::caller::{Caller, Role};
-use crate::command::Command;
+use crate::command::Action;
 use crate::commands::{Step, find_payment};
 use crate::decision::{Decision, Outcome, Refusal};
 use crate::ledger::{Change, LedgerView};
@@ -45,13 +45,13 @@ pub(super) fn decide<V: LedgerView>(
     Ok(Decision::done(step.place, done(), vec![Change::ClerkRecord(Box::new(record))]))
 }
 
-/// Returns the `decision` for `command` unchanged, or a refusal if the command needs a second
+/// Returns the `decision` for `action` unchanged, or a refusal if the action needs a second
 /// clerk's approval and has none.
 pub(in crate::commands) fn require<V: LedgerView>(
     view: &V,
     step: Step,
     caller: &Caller,
-    command: &Command,
+    action: &Action,
     decision: Decision,
 ) -> Result<Decision, V::Error> {
     let takes_effect = !decision.changes.is_empty();
@@ -59,7 +59,7 @@ pub(in crate::commands) fn require<V: LedgerView>(
     if !takes_effect || !is_clerk {
         return Ok(decision);
     }
-    let Some((payment, entry)) = command.manual_entry() else { return Ok(decision) };
+    let Some((payment, entry)) = action.manual_entry() else { return Ok(decision) };
     let policy = view.totals()?.payouts.policy;
     let Some(threshold) = policy.second_clerk_above else { return Ok(decision) };
     let amount = amount_at_stake(view, step, payment, &entry, &decision.reply.outcome)?;

@@ -28,13 +28,8 @@ pub(super) fn decide<V: LedgerView>(
     caller: Option<&Caller>,
     command: &RefundCommand,
 ) -> Result<Decision, V::Error> {
-    let (name, action) = match command {
-        RefundCommand::SetPolicy(policy) => {
-            return Ok(set_policy(view.totals()?, step, caller, *policy));
-        }
-        RefundCommand::Of(name, action) | RefundCommand::AsOf(_, name, action) => (name, action),
-    };
-    let read_index = command.read_index();
+    let RefundCommand { payment: name, step: action, read_index } = command;
+    let read_index = *read_index;
 
     // An approval needs no payment.
     if let RefundStep::Approve(entry) = action {
@@ -107,7 +102,7 @@ fn done() -> Outcome {
 
 /// Sets the refund policy. The ledger keeps only the policy in force, so it cannot recognise a
 /// repeated request for an older version, and refuses it.
-fn set_policy(
+pub(super) fn set_policy(
     mut totals: Totals,
     step: Step,
     caller: Option<&Caller>,

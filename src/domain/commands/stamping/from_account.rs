@@ -1,10 +1,11 @@
-//! `StampFromAccount`: puts an account's oldest unused stamp on a document. That is the next stamp
-//! of the order that was issued first, among those that have one left.
+//! `StampDocument` from an account: puts its oldest unused stamp on a document. That is the next
+//! stamp of the order that was issued first, among those that have one left.
 //!
 //! The account and the document identify the request. If any order of the account has stamped the
-//! document, by this command or by `StampDocument`, the reply is the earliest such stamp. A used
-//! stamp is never voided, so that reply stays true. If the request has a reference, the account and
-//! the reference identify it instead. A known reference with a different document is refused.
+//! document, whether or not the request named the order, the reply is the earliest such stamp. A
+//! used stamp is never voided, so that reply stays true. If the request has a reference, the
+//! account and the reference identify it instead. A known reference with a different document is
+//! refused.
 
 use stampede_base::planted::RepeatBug;
 
@@ -17,7 +18,7 @@ use crate::planted;
 use crate::stamping::reference::stamping_key;
 use crate::stamping::{DocumentRef, Stamping};
 
-pub(in crate::commands) fn decide<V: LedgerView>(
+pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     account: &AccountId,

@@ -1,4 +1,4 @@
-//! `StampDocument`: puts the order's next unused stamp on a document. A retry with the same
+//! `StampDocument` from an order: puts its next unused stamp on a document. A retry with the same
 //! document gets the same stamp, so a broken connection cannot waste one.
 //!
 //! If the request has a reference, the reference identifies it within the order's account. A new
@@ -15,7 +15,7 @@ use crate::planted;
 use crate::stamping::reference::{order_index_key, stamping_key};
 use crate::stamping::{DocumentRef, Stamping};
 
-pub(in crate::commands) fn decide<V: LedgerView>(
+pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     id: OrderId,

@@ -1,4 +1,4 @@
-//! Commands that pay refunds and undo transfers, with their claims, approvals and policy.
+//! Commands that pay refunds and undo transfers, with their claims and approvals.
 
 use super::approval::ManualEntry;
 use super::failure::FailedTransferOf;
@@ -6,34 +6,16 @@ use super::obstacle::Obstacle;
 use super::payout::{AttemptNote, Channel};
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::ReversedAmount;
-use crate::refund::policy::RefundPolicy;
 
+/// A step for one payment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RefundCommand {
-    SetPolicy(RefundPolicy),
-    /// A step for one payment, which may be named by any of its ids. An approval must use the same
-    /// id as the entry that it approves.
-    Of(PaymentName, RefundStep),
-    /// A clerk's claim, retry or approval, with the log index up to which the clerk had read the
-    /// ledger. It is refused if another step has come since, so a late repeat has no effect.
-    AsOf(u64, PaymentName, RefundStep),
-}
-
-impl RefundCommand {
-    /// Returns the payment and the step, unless the command sets the policy.
-    #[must_use]
-    pub const fn step(&self) -> Option<(&PaymentName, &RefundStep)> {
-        match self {
-            Self::Of(payment, step) | Self::AsOf(_, payment, step) => Some((payment, step)),
-            Self::SetPolicy(_) => None,
-        }
-    }
-
-    /// Returns the log index up to which the clerk had read the ledger, if the command states it.
-    #[must_use]
-    pub const fn read_index(&self) -> Option<u64> {
-        if let Self::AsOf(index, ..) = self { Some(*index) } else { None }
-    }
+pub struct RefundCommand {
+    /// Any of the payment's ids. An approval must use the same id as the entry that it approves.
+    pub payment: PaymentName,
+    pub step: RefundStep,
+    /// For a clerk's claim, retry or approval, the log index up to which the clerk had read the
+    /// ledger. The step is refused if another has come since, so a late repeat has no effect.
+    pub read_index: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,8 +75,8 @@ impl PaidOut {
     }
 }
 
-/// The outcome of a refund command or of `AllowEntry`. A `RecordPayout` has the outcome of a
-/// reversal or a settlement instead, unless it only ends its attempt.
+/// The outcome of a refund step, `SetRefundPolicy` or `AllowEntry`. A `RecordPayout` has the
+/// outcome of a reversal or a settlement instead, unless it only ends its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundOutcome {
     /// The command took effect, and there is nothing more to report.

@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
+use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
-    AccountId, Command, Correction, Order, OrderId, Outcome, Payment, PaymentName, Place, Reply,
-    Undone,
+    AccountId, Action, Command, Correction, Order, OrderId, Outcome, Payment, PaymentName, Place,
+    Reply, Undone,
 };
 
 use crate::codec::Expired;
@@ -110,10 +110,9 @@ impl EventRows {
         reply: &Reply,
         expired: &[Expired],
     ) -> Result<(), StorageError> {
-        let (drill, command) = command.in_ledger();
-        if drill.is_some() || reply.replayed {
+        let Some(command) = command.real_action().filter(|_| !reply.replayed) else {
             return Ok(());
-        }
+        };
 
         let place = reply.place;
         match &reply.outcome {
@@ -163,15 +162,13 @@ impl EventRows {
     fn add_refund_step(
         &mut self,
         records: &Records<'_, impl ReadSource>,
-        command: &Command,
+        command: &Action,
         place: Place,
     ) -> Result<(), StorageError> {
-        let Command::Refund(command) = command else { return Ok(()) };
-        match &**command {
-            RefundCommand::SetPolicy(_) => self.list(EVERY_PORTAL, place),
-            RefundCommand::Of(name, _) | RefundCommand::AsOf(_, name, _) => {
-                self.add_event_of_payment(records, name, place)?;
-            }
+        if let Action::Refund(command) = command {
+            self.add_event_of_payment(records, &command.payment, place)?;
+        } else if let Action::SetRefundPolicy(_) = command {
+            self.list(EVERY_PORTAL, place);
         }
         Ok(())
     }
@@ -221,8 +218,8 @@ impl EventRows {
     }
 }
 
-fn is_lease(command: &Command) -> bool {
-    matches!(command, Command::Recovery(it) if matches!(**it, RecoveryCommand::SetLeases(_)))
+fn is_lease(command: &Action) -> bool {
+    matches!(command, Action::Recovery(it) if matches!(**it, RecoveryCommand::SetLeases(_)))
 }
 
 /// A cursor over the log entries that may have events for some accounts.

@@ -9,9 +9,7 @@ use crate::keys;
 
 /// Returns the command's key in the index, or `None` if the index does not list the command.
 pub(in crate::ledger) fn reference_key(command: &Command, reply: &Reply) -> Option<Vec<u8>> {
-    let (drill, command) = command.in_ledger();
-    let reference = command.describe().reference?;
-    let has_effect =
-        drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
+    let reference = command.real_action()?.describe().reference?;
+    let has_effect = !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
     has_effect.then(|| keys::reference(reference, reply.place))
 }

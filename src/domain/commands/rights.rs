@@ -1,7 +1,7 @@
 //! Checks of the rights of a command's caller. They run before all other checks, so that a portal
 //! cannot see another portal's order even by repeating its request.
 
-use crate::caller::{Caller, Role};
+use crate::caller::Role;
 use crate::command::Command;
 use crate::decision::Refusal;
 use crate::description::Effect;
@@ -10,9 +10,10 @@ use crate::order::Order;
 
 pub(super) fn refusal<V: LedgerView>(
     view: &V,
-    caller: &Caller,
+
     command: &Command,
 ) -> Result<Option<Refusal>, V::Error> {
+    let Some(caller) = &command.caller else { return Ok(None) };
     if !caller.may_give(command) {
         return Ok(Some(Refusal::NotPermitted));
     }
@@ -20,7 +21,7 @@ pub(super) fn refusal<V: LedgerView>(
         return Ok(None);
     }
 
-    let description = command.describe();
+    let description = command.action.describe();
     // A new order belongs to the account that `may_give` has checked.
     if matches!(description.effect, Effect::Order { .. }) {
         return Ok(None);
