@@ -4,6 +4,7 @@
 use super::caller::{Caller, Role};
 use super::description::{Effect, Priority};
 use super::drill::DrillId;
+use super::event::Transfer;
 use super::level::FeatureLevel;
 use super::names::{
     AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode,
@@ -207,13 +208,17 @@ impl Command {
 }
 
 impl Action {
-    /// Returns the payment, amount and reference of the transfer to a buyer that this action
-    /// reports. A refund through a gateway's API is a reversal instead.
-    pub fn as_settlement(&self) -> Option<(&PaymentName, Rupiah, &SettlementReference)> {
+    /// Returns the transfer to a buyer that this action reports. A refund through a gateway's API
+    /// is a reversal instead.
+    pub fn as_settlement(&self) -> Option<Transfer<'_>> {
         let description = self.describe();
         match description.effect {
             Effect::Settlement(amount) | Effect::Payout(PaidOut::Link(_, amount)) => {
-                Some((description.payment?, amount, description.reference?))
+                Some(Transfer {
+                    payment: description.payment?,
+                    amount,
+                    reference: description.reference?,
+                })
             }
             _ => None,
         }

@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use super::command::Action;
 use super::ledger::Change;
-use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
+use super::names::{LedgerTime, OrderId, Place, Rupiah, SeriesCode, StampNumber};
 use super::payment::{Correction, PaymentOutcome, ReversedPayment};
 use super::recovery::RecoveryOutcome;
 use super::series::SerialGap;
@@ -83,27 +82,11 @@ pub enum Outcome {
     SealRecorded {
         count: u32,
     },
-    /// The outcome of every [`Action::Portal`] that is not refused.
+    /// The outcome of every [`Action::Portal`](super::Action::Portal) that is not refused.
     PortalUpdated,
 }
 
 impl Outcome {
-    /// If `action` recorded a payment with this outcome, returns the payment's name, its order and
-    /// what became of it. After a restore, a recovery command records payments too.
-    pub fn recorded_payment<'a>(
-        &'a self,
-        action: &'a Action,
-    ) -> Option<(&'a PaymentName, OrderId, &'a PaymentOutcome)> {
-        if let Self::PaymentRecorded(outcome) = self {
-            let Action::RecordPayment(report) = action else { return None };
-            return Some((&report.name, report.order, outcome));
-        }
-        let Self::Recovery(outcome) = self else { return None };
-        let RecoveryOutcome::Sold(sale) = &**outcome else { return None };
-        let (name, _, _, outcome) = sale.recorded.as_ref()?;
-        Some((name, sale.order, outcome))
-    }
-
     /// Returns the series of the stamps that were issued or put on a document, and the number after
     /// the last of them. A restore that discards this outcome must skip to that number.
     pub fn issued_end(&self) -> Option<(SeriesCode, u64)> {

@@ -12,6 +12,7 @@
 //! *voided*. Orders are *placed*.
 //!
 //! - **command**: an *action*, with the caller who asks for it and the ledger that it is for.
+//! - **event**: what a command did, derived from its action and its outcome ([`Event`]).
 //! - **series**: a range of serial numbers with one face value, opened by the operator.
 //! - **order**: an account's request for a quantity of stamps of one series, under an id that the
 //!   caller chose.
@@ -71,6 +72,7 @@ mod decision;
 pub mod description;
 pub mod doubt;
 pub mod drill;
+pub mod event;
 pub mod invariants;
 pub mod ledger;
 mod legacy;
@@ -95,6 +97,7 @@ pub use command::{Action, Command};
 pub use commands::{apply, clamp_time};
 pub use decision::{Decision, Outcome, Refusal, Reply};
 pub use drill::DrillId;
+pub use event::{Event, Executed};
 pub use ledger::{Change, LedgerView, MemoryLedger, Overlay};
 pub use level::{FeatureLevel, LevelTooLow};
 pub use names::{

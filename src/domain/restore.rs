@@ -8,11 +8,9 @@ use std::collections::BTreeMap;
 
 use super::command::{Action, Command};
 use super::decision::Outcome;
-use super::description::Effect;
-use super::names::{LedgerTime, SeriesCode, StampNumber};
-use super::recovery::{LostStamping, RecoveryOutcome};
+use super::event::Event;
+use super::names::{SeriesCode, StampNumber};
 use super::series::{KeyCheck, SerialGap, Series, SeriesState, SeriesTerms, StateChange};
-use super::stamping::StampSource;
 use super::totals::Totals;
 
 /// What the surviving records after the recovery point show of the lost history.
@@ -33,26 +31,20 @@ impl Discarded {
     /// Takes note of a command that was executed with `outcome`. A drill's commands are ignored,
     /// because test stamps need no gap.
     pub fn note(&mut self, command: &Command, outcome: &Outcome) {
-        let Some(command) = command.real_action() else { return };
-        self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
-
-        let (series, next) = match outcome {
-            Outcome::SeriesOpened => {
-                let Action::OpenSeries(terms) = command else { return };
+        let Some(event) = command.real_action().and_then(|action| Event::new(action, outcome))
+        else {
+            return;
+        };
+        self.payments += u64::from(matches!(event, Event::PaymentRecorded { .. }));
+        let (series, next) = match event {
+            Event::SeriesOpened(terms) => {
                 self.opened.insert(terms.code(), terms.clone());
                 self.keys.push(terms.key_check());
                 (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))
             }
-            Outcome::SerialsSkipped(gap) => {
-                let Action::SkipSerials { series, .. } = command else { return };
-                (*series, gap.end)
-            }
-            Outcome::Recovery(recovery) if matches!(**recovery, RecoveryOutcome::Done) => {
-                let Effect::RestoredStamping(stamping) = command.describe().effect else { return };
-                (stamping.series, stamping.number.get() + 1)
-            }
-            Outcome::SeriesStateSet => {
-                let Action::SetSeriesState(change) = command else { return };
+            Event::SerialsSkipped { series, gap } => (series, gap.end),
+            Event::StampingRestored { stamp, .. } => (stamp.series, stamp.number.get() + 1),
+            Event::SeriesStateSet(change) => {
                 // The records may come from several histories. A close in any of them is final.
                 let state = self.states.entry(change.series).or_insert(change.state);
                 if *state != SeriesState::Closed {
@@ -60,10 +52,7 @@ impl Discarded {
                 }
                 return;
             }
-            Outcome::SerialKeyRotated => {
-                let Action::RotateSerialKey { to, .. } = command else { return };
-                return self.keys.push(*to);
-            }
+            Event::SerialKeyRotated { to, .. } => return self.keys.push(to),
             _ => {
                 let Some(end) = outcome.issued_end() else { return };
                 end
@@ -89,28 +78,6 @@ impl Discarded {
             }
         }
         keys
-    }
-}
-
-impl LostStamping {
-    /// Returns the stamping that `action` made at time `at`, or `None` if it did not stamp a
-    /// document.
-    pub fn made_by(action: &Action, outcome: &Outcome, at: LedgerTime) -> Option<Self> {
-        let Action::StampDocument { ref source, document, reference } = *action else {
-            return None;
-        };
-        match *source {
-            StampSource::Order(order) => {
-                let Outcome::DocumentStamped { series, number } = *outcome else { return None };
-                Some(Self { order, document, series, number, at, reference })
-            }
-            StampSource::Account(_) => {
-                let Outcome::StampedFromAccount { order, series, number } = *outcome else {
-                    return None;
-                };
-                Some(Self { order, document, series, number, at, reference })
-            }
-        }
     }
 }
 

@@ -13,7 +13,7 @@ use stampede_storage::LogPosition;
 use stampede_storage::audit::AuditRecord;
 
 use super::Floors;
-use super::events::{Event, Serials};
+use super::events::{BuyerEvent, Serials};
 use super::evidence::is_executed;
 use super::survivors::{Directories, Survivor};
 use super::trail::Relation;
@@ -47,7 +47,7 @@ pub struct Listed {
     pub time: LedgerTime,
     /// If this is false, it is unknown whether the entry was acknowledged.
     pub is_committed: bool,
-    pub event: Event,
+    pub event: BuyerEvent,
     /// The serials of this event that another history sold to `other_orders`.
     pub sold_twice: Vec<Serials>,
     pub other_orders: BTreeSet<OrderId>,
@@ -133,7 +133,7 @@ impl Comparison {
                     later.note(&audited.command, &audited.reply.outcome);
                 }
                 for (order, Serials { series, numbers }) in
-                    record.body.commands().iter().filter_map(Event::sale)
+                    record.body.commands().iter().filter_map(BuyerEvent::sale)
                 {
                     part.sales.insert((series, numbers.start), (numbers.end, order));
                 }
@@ -197,13 +197,20 @@ impl Comparison {
                 other_orders,
             }
         };
-        let events =
-            record.body.commands().iter().flat_map(|audited| Event::read(audited, &survivor.node));
+        let events = record
+            .body
+            .commands()
+            .iter()
+            .flat_map(|audited| BuyerEvent::read(audited, &survivor.node));
         events.map(|event| event.map(listed).map_err(|error| survivor.failure(&error))).collect()
     }
 
     /// Returns the event's serials that another history sold to other orders, and those orders.
-    fn sold_elsewhere(&self, history: usize, event: &Event) -> (Vec<Serials>, BTreeSet<OrderId>) {
+    fn sold_elsewhere(
+        &self,
+        history: usize,
+        event: &BuyerEvent,
+    ) -> (Vec<Serials>, BTreeSet<OrderId>) {
         let mut overlaps = Vec::new();
         let mut orders = BTreeSet::new();
         let Some(Serials { series, numbers }) = event.serials.clone() else {

@@ -11,22 +11,20 @@ use std::path::{Path, PathBuf};
 
 use stampede_audit::render_line;
 use stampede_base::exit::{Code, Failure};
-use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::payment::{PaymentDetails, Undone};
-use stampede_domain::recovery::{LostSale, LostStamping, RecoveryOutcome};
+use stampede_domain::payment::Undone;
+use stampede_domain::recovery::{LostSale, LostStamping, SaleEffects};
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
-    AccountId, Action, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Outcome,
-    PaymentName, PaymentOutcome, Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping,
+    AccountId, DocumentDigest, Event, LedgerTime, LedgerView, Order, OrderId, PaymentOutcome,
+    PaymentReport, Series, SeriesCode, StampNumber, Stamping,
 };
 use stampede_storage::StorageError;
-use stampede_storage::audit::{AuditRecord, AuditedCommand};
+use stampede_storage::audit::AuditRecord;
 use stampede_storage::codec::receipt;
 use tempfile::NamedTempFile;
 
-use super::evidence::is_executed;
 use super::transfers::Transfers;
 
 /// The paths of the files that were written. A file that would be empty is not written.
@@ -148,58 +146,33 @@ impl DiscardedWrites {
     /// because a payout is recorded only after the money was sent.
     pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
         self.records.add(render_line(bytes).map_err(io::Error::other));
-        for AuditedCommand { command, reply, .. } in
-            record.body.commands().iter().filter(|audited| is_executed(audited))
-        {
-            let Some(command) = command.real_action() else { continue };
-            self.transfers.add(command, &reply.outcome);
+        for audited in record.body.commands() {
+            let Some(event) = audited.event(None) else { continue };
+            self.transfers.add(&audited.command.action, &audited.reply.outcome);
             if is_committed {
-                self.add_receipt(command, &reply.outcome, record.ledger_time);
+                self.add_receipt(event, record.ledger_time);
             }
         }
     }
 
-    fn add_receipt(&mut self, command: &Action, outcome: &Outcome, at: LedgerTime) {
-        let description = command.describe();
-        match description.effect {
-            Effect::Order { .. } => {
-                let Some(order) = description.order else { return };
-                let Some(account) = description.account else { return };
+    fn add_receipt(&mut self, event: Event<'_>, now: LedgerTime) {
+        match event {
+            Event::OrderPlaced { order, account, .. } => {
                 self.accounts.insert(order, account.clone());
             }
-            Effect::Payment(report) => {
-                if let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = outcome {
-                    self.add_paid(
-                        report.order,
-                        *serials,
-                        &report.name,
-                        report.amount,
-                        report.details.clone(),
-                    );
-                }
+            Event::PaymentRecorded { report, outcome } => self.add_paid(report.clone(), outcome),
+            Event::DocumentStamped(stamp) => self.add_stamping(stamp.stamped_at(now)),
+            Event::SealRecorded(seal) => self.add_seal(*seal),
+            Event::SaleRestored { sale, .. } => self.add_sale(sale.clone()),
+            Event::StampingRestored { stamp, at } => self.add_stamping(stamp.stamped_at(at)),
+            Event::PaymentReapplied(SaleEffects { order, recorded: Some(recorded), .. }) => {
+                let (name, amount, fee, outcome) = recorded;
+                let mut report = PaymentReport::new(name.clone(), *order, *amount);
+                report.details.fee = *fee;
+                self.add_paid(report, outcome);
             }
-            Effect::Stamping { .. } => {
-                if let Some(stamping) = LostStamping::made_by(command, outcome, at) {
-                    self.add_stamping(stamping);
-                }
-            }
-            Effect::Seal(seal) => self.add_seal(*seal),
-            Effect::RestoredSale(sale) => self.add_sale(sale.clone()),
-            Effect::RestoredStamping(stamping) => self.add_stamping(*stamping),
-            Effect::ReappliedPayment => {
-                if let Outcome::Recovery(outcome) = outcome
-                    && let RecoveryOutcome::Sold(sale) = &**outcome
-                    && let Some((payment, amount, fee, recorded)) = &sale.recorded
-                    && let Some(serials) = recorded.serials()
-                {
-                    let details = PaymentDetails { fee: *fee, ..Default::default() };
-                    self.add_paid(sale.order, serials, payment, *amount, details);
-                }
-            }
-            Effect::Correction { .. } => {
-                if let Outcome::EntryCorrected(correction) = outcome
-                    && let Undone::Payment(PaymentOutcome::Applied(_)) = correction.undone
-                {
+            Event::EntryCorrected(correction) => {
+                if let Undone::Payment(PaymentOutcome::Applied(_)) = correction.undone {
                     self.corrected_sales.extend(self.latest_sales.get(&correction.order));
                 }
             }
@@ -207,23 +180,11 @@ impl DiscardedWrites {
         }
     }
 
-    fn add_paid(
-        &mut self,
-        order: OrderId,
-        serials: SerialRange,
-        payment: &PaymentName,
-        amount: Rupiah,
-        details: PaymentDetails,
-    ) {
-        let account = self.accounts.get(&order).cloned();
-        self.add_sale(LostSale {
-            order,
-            account,
-            serials,
-            payment: payment.clone(),
-            amount,
-            details,
-        });
+    fn add_paid(&mut self, report: PaymentReport, outcome: &PaymentOutcome) {
+        if let Some(serials) = outcome.serials() {
+            let account = self.accounts.get(&report.order).cloned();
+            self.add_sale(LostSale::new(report, account, serials));
+        }
     }
 
     fn add_sale(&mut self, sale: LostSale) {

@@ -3,13 +3,14 @@
 
 use std::ops::Range;
 
-use stampede_domain::description::Effect;
+use stampede_domain::event::Transfer;
 use stampede_domain::payment::Correction;
-use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome};
-use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::recovery::SaleEffects;
+use stampede_domain::refund::command::RefundStep;
+use stampede_domain::refund::failure::FailedTransferOf;
 use stampede_domain::stamping::{DocumentRef, SealedFile};
 use stampede_domain::{
-    AccountId, Action, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome,
+    AccountId, DocumentDigest, Event, OrderId, PaymentName, PaymentOutcome, ReversedPayment,
     Rupiah, SerialRange, SeriesCode, StampNumber,
 };
 use stampede_storage::StorageError;
@@ -37,7 +38,7 @@ impl Serials {
 }
 
 #[derive(Debug, Default)]
-pub struct Event {
+pub struct BuyerEvent {
     pub name: &'static str,
     pub order: Option<OrderId>,
     pub account: Option<AccountId>,
@@ -51,175 +52,124 @@ pub struct Event {
     pub seal: Option<SealedFile>,
 }
 
-impl Event {
-    fn about_order(name: &'static str, order: &OrderId) -> Self {
-        Self { name, order: Some(*order), ..Self::default() }
+impl BuyerEvent {
+    fn about_order(name: &'static str, order: OrderId) -> Self {
+        Self { name, order: Some(order), ..Self::default() }
     }
 
     fn about_money(
         name: &'static str,
-        order: Option<&OrderId>,
+        order: Option<OrderId>,
         payment: &PaymentName,
-        amount: &Rupiah,
+        amount: Rupiah,
     ) -> Self {
         Self {
             name,
-            order: order.copied(),
+            order,
             payment: Some(payment.clone()),
-            amount: Some(*amount),
+            amount: Some(amount),
             ..Self::default()
         }
     }
 
+    fn placed(order: OrderId, amount: Rupiah) -> Self {
+        Self { amount: Some(amount), ..Self::about_order("order_placed", order) }
+    }
+
     fn recorded(
-        order: &OrderId,
+        order: OrderId,
         payment: &PaymentName,
-        amount: &Rupiah,
+        amount: Rupiah,
         outcome: &PaymentOutcome,
     ) -> Self {
         let serials = outcome.serials().map(Serials::from_range);
-        let name = if serials.is_some() { ORDER_PAID } else { "refund_due" };
+        let name = if serials.is_some() { "order_paid" } else { "refund_due" };
         Self { serials, ..Self::about_money(name, Some(order), payment, amount) }
     }
 
-    fn stamped(stamping: &LostStamping) -> Self {
-        Self {
-            serials: Some(Serials::one(stamping.series, stamping.number)),
-            document: Some(stamping.document),
-            reference: stamping.reference,
-            ..Self::about_order("document_stamped", &stamping.order)
-        }
+    fn corrected(correction: &Correction) -> Self {
+        let Correction { order, payment, amount, .. } = correction;
+        Self::about_money("entry_corrected", Some(*order), payment, *amount)
+    }
+
+    fn restored_sale(sale: &SaleEffects) -> Vec<Self> {
+        let placed = sale.placed.map(|amount| Self::placed(sale.order, amount));
+        let corrected = sale.corrected.as_ref().map(Self::corrected);
+        let recorded = sale.recorded.as_ref().map(|(payment, amount, _, outcome)| {
+            Self::recorded(sale.order, payment, *amount, outcome)
+        });
+        [placed, corrected, recorded].into_iter().flatten().collect()
     }
 
     /// Returns the events of a command. There are none if the command was refused or replayed,
     /// belongs to a drill, or changes nothing that a buyer sees.
     fn caused_by(audited: &AuditedCommand) -> Vec<Self> {
-        let Some(command) = audited.command.real_action().filter(|_| !audited.reply.replayed)
-        else {
-            return Vec::new();
+        let Some(event) = audited.event(None) else { return Vec::new() };
+        let event = match event {
+            Event::OrderPlaced { order, amount, .. } => Self::placed(order, amount),
+            Event::OrderCancelled(order) => Self::about_order("order_cancelled", order),
+            Event::OrderVoided { order, refund } => {
+                Self { amount: Some(refund), ..Self::about_order(ORDER_VOIDED, order) }
+            }
+            Event::PaymentRecorded { report, outcome } => {
+                Self::recorded(report.order, &report.name, report.amount, outcome)
+            }
+            Event::PaymentReversed(ReversedPayment { payment, order, reversal }) => {
+                Self::about_money("payment_reversed", Some(*order), payment, reversal.amount)
+            }
+            Event::EntryCorrected(correction) => Self::corrected(correction),
+            Event::RefundSettled(Transfer { payment, amount, .. }) => {
+                Self::about_money("refund_settled", None, payment, amount)
+            }
+            Event::TransferFailed(FailedTransferOf { payment, order, failure }) => {
+                Self::about_money("transfer_failed", Some(*order), payment, failure.amount)
+            }
+            Event::RefundStepTaken(command) => {
+                let RefundStep::Start { amount, .. } = command.step else { return Vec::new() };
+                Self::about_money("refund_started", None, &command.payment, amount)
+            }
+            Event::DocumentStamped(stamp) | Event::StampingRestored { stamp, .. } => Self {
+                serials: Some(Serials::one(stamp.series, stamp.number)),
+                document: Some(*stamp.document),
+                reference: stamp.reference.copied(),
+                ..Self::about_order("document_stamped", stamp.order)
+            },
+            Event::SealRecorded(seal) => Self {
+                name: "seal_recorded",
+                serials: Some(Serials::one(seal.series, seal.number)),
+                document: Some(seal.document),
+                seal: Some(*seal),
+                ..Self::default()
+            },
+            Event::SaleRestored { effects, .. } | Event::PaymentReapplied(effects) => {
+                return Self::restored_sale(effects);
+            }
+            Event::VoidRestored { order, transfer: Transfer { payment, amount, .. } } => {
+                let about = |name| Self::about_money(name, Some(order), payment, amount);
+                return vec![about(ORDER_VOIDED), about("refund_settled")];
+            }
+            Event::SeriesOpened(_)
+            | Event::SeriesStateSet(_)
+            | Event::SerialsSkipped { .. }
+            | Event::SerialKeyRotated { .. }
+            | Event::OrdersExpired
+            | Event::PolicySet(_)
+            | Event::EntryAllowed { .. }
+            | Event::RefundPolicySet(_)
+            | Event::PortalUpdated
+            | Event::RestoreRecorded { .. }
+            | Event::RecoveryBegun(_)
+            | Event::TrafficResumed
+            | Event::RecoveryFinished
+            | Event::LeasesSet(_) => return Vec::new(),
         };
-        if let Action::Recovery(command) = command
-            && let Outcome::Recovery(outcome) = &audited.reply.outcome
-        {
-            return Self::recovered(command, outcome);
-        }
-        Self::ordinary(command, &audited.reply.outcome).into_iter().collect()
-    }
-
-    fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Self> {
-        match outcome {
-            RecoveryOutcome::Sold(sale) => {
-                let order = &sale.order;
-                let mut events = Vec::new();
-                if sale.placed.is_some() {
-                    events.push(Self {
-                        amount: sale.placed,
-                        ..Self::about_order("order_placed", order)
-                    });
-                }
-                if let Some(Correction { payment, amount, .. }) = &sale.corrected {
-                    events.push(Self::about_money("entry_corrected", Some(order), payment, amount));
-                }
-                if let Some((payment, amount, _, outcome)) = &sale.recorded {
-                    events.push(Self::recorded(order, payment, amount, outcome));
-                }
-                events
-            }
-            RecoveryOutcome::VoidedAndSettled { order } => {
-                let RecoveryCommand::RecordLostPayout { payment, amount, .. } = command else {
-                    return Vec::new();
-                };
-                vec![
-                    Self::about_money(ORDER_VOIDED, Some(order), payment, amount),
-                    Self::about_money("refund_settled", Some(order), payment, amount),
-                ]
-            }
-            RecoveryOutcome::Done => {
-                let RecoveryCommand::RestoreStamping(stamping) = command else { return Vec::new() };
-                vec![Self::stamped(stamping)]
-            }
-        }
-    }
-
-    fn ordinary(command: &Action, outcome: &Outcome) -> Option<Self> {
-        Some(match outcome {
-            Outcome::OrderPlaced { amount, .. } => {
-                let Action::PlaceOrder { order, .. } = command else { return None };
-                Self { amount: Some(*amount), ..Self::about_order("order_placed", order) }
-            }
-            Outcome::PaymentRecorded(outcome) => {
-                let Action::RecordPayment(report) = command else { return None };
-                Self::recorded(&report.order, &report.name, &report.amount, outcome)
-            }
-            Outcome::OrderCancelled => {
-                let Action::CancelOrder { order } = command else { return None };
-                Self::about_order("order_cancelled", order)
-            }
-            Outcome::OrderVoided { refund } => Self {
-                amount: Some(*refund),
-                ..Self::about_order(ORDER_VOIDED, &command.describe().order?)
-            },
-            Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
-                Self::stamped(&LostStamping::made_by(command, outcome, LedgerTime::default())?)
-            }
-            Outcome::SealRecorded { .. } => {
-                let Effect::Seal(&seal) = command.describe().effect else { return None };
-                let serials = Some(Serials::one(seal.series, seal.number));
-                let document = Some(seal.document);
-                Self {
-                    name: "seal_recorded",
-                    serials,
-                    document,
-                    seal: Some(seal),
-                    ..Self::default()
-                }
-            }
-            Outcome::RefundSettled => {
-                let (payment, amount, _) = command.as_settlement()?;
-                Self::about_money("refund_settled", None, payment, &amount)
-            }
-            Outcome::PaymentReversed(it) => Self::about_money(
-                "payment_reversed",
-                Some(&it.order),
-                &it.payment,
-                &it.reversal.amount,
-            ),
-            Outcome::EntryCorrected(it) => {
-                Self::about_money("entry_corrected", Some(&it.order), &it.payment, &it.amount)
-            }
-            Outcome::Refund(outcome) => match &**outcome {
-                RefundOutcome::TransferFailed(it) => Self::about_money(
-                    "transfer_failed",
-                    Some(&it.order),
-                    &it.payment,
-                    &it.failure.amount,
-                ),
-                RefundOutcome::Done => {
-                    let Action::Refund(command) = command else { return None };
-                    let RefundCommand { payment, step, .. } = &**command;
-                    let RefundStep::Start { amount, .. } = step else { return None };
-                    Self::about_money("refund_started", None, payment, amount)
-                }
-            },
-            Outcome::SeriesOpened
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SeriesStateSet
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::Recovery(_)
-            | Outcome::PortalUpdated => return None,
-        })
+        vec![event]
     }
 
     /// Returns the order and the serials, if the command issued stamps.
     pub(super) fn sale(audited: &AuditedCommand) -> Option<(OrderId, Serials)> {
-        Self::caused_by(audited)
-            .into_iter()
-            .find(|event| event.name == ORDER_PAID)
-            .and_then(|event| event.order.zip(event.serials))
+        let (_, order, outcome) = audited.event(None)?.recorded_payment()?;
+        Some((order, Serials::from_range(outcome.serials()?)))
     }
 
     /// Like [`Self::caused_by`], but looks up in `node` what the command itself does not state,
@@ -249,13 +199,14 @@ impl Event {
     }
 }
 
-const ORDER_PAID: &str = "order_paid";
 const ORDER_VOIDED: &str = "order_voided";
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::recovery::SaleEffects;
-    use stampede_domain::{Gateway, PaymentId, Place, Quantity, Reply, SettlementReference};
+    use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome};
+    use stampede_domain::{
+        Gateway, LedgerTime, Outcome, PaymentId, Place, Quantity, Reply, SettlementReference,
+    };
 
     use super::*;
 
@@ -266,7 +217,7 @@ mod tests {
     }
 
     fn names(audited: &AuditedCommand) -> Vec<&'static str> {
-        Event::caused_by(audited).iter().map(|event| event.name).collect()
+        BuyerEvent::caused_by(audited).iter().map(|event| event.name).collect()
     }
 
     #[test]
@@ -286,7 +237,7 @@ mod tests {
         let effects = SaleEffects { order, placed: None, corrected: None, recorded };
         let reapply = RecoveryCommand::ReapplyPayment { payment: payment.clone() };
         let sale = audited(reapply, RecoveryOutcome::Sold(effects));
-        assert_eq!(Event::sale(&sale), Some((order, Serials { series, numbers: 40..42 })));
+        assert_eq!(BuyerEvent::sale(&sale), Some((order, Serials { series, numbers: 40..42 })));
 
         let document = DocumentDigest::from_bytes([2; 32]);
         let lost =

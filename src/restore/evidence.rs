@@ -12,7 +12,7 @@ use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::restore::Discarded;
 use stampede_domain::{
-    Action, Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference, Undone,
+    Action, Command, Event, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference, Undone,
 };
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
 use stampede_storage::{LogPosition, StorageError};
@@ -189,7 +189,7 @@ impl Evidence {
             if source.is_backup_target() {
                 self.last_archived_at = self.last_archived_at.max(record.ledger_time);
             }
-            executed().for_each(|audited| self.note_leases(&audited.command));
+            record.executed().for_each(|executed| self.note_leases(executed.event));
             if is_committed
                 && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash))
             {
@@ -240,17 +240,15 @@ impl Evidence {
         let is_sale = has_issued || is_payment || redeems_receipt(command);
         self.sales += u64::from(is_sale && command.drill.is_none());
 
-        match command.real_action() {
-            Some(Action::RecordRestore { .. }) => {
+        match audited.event(None) {
+            Some(Event::RestoreRecorded { .. }) => {
                 self.has_issued_since_restore = false;
                 self.restores.push(RecoveryTerms::default());
             }
-            Some(Action::Recovery(command)) => {
-                if let RecoveryCommand::Begin(terms) = **command {
-                    // These terms replace the defaults that the preceding `RecordRestore` added.
-                    self.restores.pop_if(|last| *last == RecoveryTerms::default());
-                    self.restores.push(terms);
-                }
+            Some(Event::RecoveryBegun(terms)) => {
+                // These terms replace the defaults that the preceding `RecordRestore` added.
+                self.restores.pop_if(|last| *last == RecoveryTerms::default());
+                self.restores.push(terms);
             }
             _ => {}
         }
@@ -309,10 +307,8 @@ impl Evidence {
         }
     }
 
-    fn note_leases(&mut self, command: &Command) {
-        if let Some(Action::Recovery(command)) = command.real_action()
-            && let RecoveryCommand::SetLeases(change) = &**command
-        {
+    fn note_leases(&mut self, event: Event<'_>) {
+        if let Event::LeasesSet(change) = event {
             self.keep_newest_leases(SerialLeases {
                 revision: change.revision + 1,
                 target: change.target.clone(),

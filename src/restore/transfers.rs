@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use stampede_domain::event::Transfer;
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
     Action, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
@@ -16,7 +17,7 @@ impl Transfers {
     /// Adds or removes the transfer that an executed command recorded or undid.
     pub(super) fn add(&mut self, command: &Action, outcome: &Outcome) {
         let is_automatic = matches!(command, Action::Refund(_));
-        if let Some((payment, amount, reference)) = command.as_settlement()
+        if let Some(Transfer { payment, amount, reference }) = command.as_settlement()
             && (!is_automatic || *outcome == Outcome::RefundSettled)
         {
             return self.paid(payment, amount, reference);

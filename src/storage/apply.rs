@@ -2,10 +2,11 @@
 //! this code, so they compute the same ledger time, state digest and audit records.
 
 use stampede_domain as domain;
-use stampede_domain::books::{Executed, Movement};
+use stampede_domain::books::Movement;
 use stampede_domain::ledger::Edit;
 use stampede_domain::{
-    Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply,
+    Change, Event, Executed, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay,
+    Place, Reply,
 };
 
 use super::audit_record::AuditHash;
@@ -152,8 +153,14 @@ fn apply_batch<V: LedgerView>(
         let place = Place { log_index, offset };
         let decision = domain::apply(overlay, level, place, now, command)?;
 
+        let outcome = &decision.reply.outcome;
+        let is_refused = matches!(outcome, Outcome::Refused(_));
+        debug_assert!(
+            is_refused || decision.reply.replayed || Event::new(&command.action, outcome).is_some(),
+            "{command:?} has an event for {outcome:?}"
+        );
+
         // A refused void may change an order that expired earlier.
-        let is_refused = matches!(decision.reply.outcome, Outcome::Refused(_));
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !is_refused && !expired.is_empty() {
             all_expired.push((offset, expired));

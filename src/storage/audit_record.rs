@@ -1,7 +1,7 @@
 //! Audit record types, shared by the codec, the state digest and [`super::audit`].
 
 use stampede_domain::cluster::ClusterOutcome;
-use stampede_domain::{Command, LedgerTime, OrderId, Reply};
+use stampede_domain::{Command, DrillId, Event, Executed, LedgerTime, OrderId, Reply};
 
 use super::{CommandBatch, CommittedEntry, EntryBody, LogPosition, Membership};
 
@@ -52,6 +52,13 @@ impl AuditRecord {
         };
         CommittedEntry { position: self.position, body }
     }
+
+    /// Returns the commands that took effect in the real ledger.
+    pub fn executed(&self) -> impl DoubleEndedIterator<Item = Executed<'_>> {
+        let commands = self.body.commands().iter();
+        commands
+            .filter_map(|audited| Executed::new(&audited.command, &audited.reply, self.ledger_time))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -85,4 +92,11 @@ pub struct AuditedCommand {
     pub reply: Reply,
     /// The orders that an `ExpireOrders` expired, oldest expiry first. Empty for other commands.
     pub expired: Vec<OrderId>,
+}
+
+impl AuditedCommand {
+    /// See [`Command::event`].
+    pub fn event(&self, drill: Option<DrillId>) -> Option<Event<'_>> {
+        self.command.event(&self.reply, drill)
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use stampede_api::events::{Event, EventPage, Reader};
+use stampede_api::events::{EventPage, PortalEvent, Reader};
 use stampede_api::handler::read_pool::Lane;
 use stampede_api::ledger_node::LedgerNode as _;
 use stampede_base::clock;
@@ -40,7 +40,7 @@ struct Worker {
     endpoint: Endpoint,
     target: Arc<EndpointTarget>,
     sender: Arc<Result<Sender, String>>,
-    outbox: Outbox<Arc<Event>>,
+    outbox: Outbox<Arc<PortalEvent>>,
     /// The value of `outbox.delivered` when progress was last recorded in the ledger.
     recorded_deliveries: u64,
     /// The end of the log when the worker started, or a page of the feed last stopped short of it.
@@ -73,13 +73,13 @@ fn account_prefix(target: &EndpointTarget) -> &str {
     if PortalBug::DeliverToEveryPortal.is_active() { "" } else { &target.account_prefix }
 }
 
-fn is_for(target: &EndpointTarget, event: &Event) -> bool {
+fn is_for(target: &EndpointTarget, event: &PortalEvent) -> bool {
     let prefix = account_prefix(target);
     let is_own = event.account.as_ref().is_some_and(|account| account.as_str().starts_with(prefix));
     event.is_for_all() || (is_own && target.wants(&event.message.r#type))
 }
 
-impl Deliverable for Arc<Event> {
+impl Deliverable for Arc<PortalEvent> {
     fn event_type(&self) -> &str {
         &self.message.r#type
     }
@@ -218,7 +218,7 @@ impl Worker {
                 .get::<Endpoint>(&portal)?
                 .is_some_and(|endpoint| endpoint.version == version);
             let is_wanted =
-                |event: &Event| has_type(&event.message.r#type) && is_for(&target, event);
+                |event: &PortalEvent| has_type(&event.message.r#type) && is_for(&target, event);
             is_current
                 .then(|| reader.page(from, size, account_prefix(&target), is_wanted))
                 .transpose()
@@ -230,7 +230,7 @@ impl Worker {
     fn attempt(
         &self,
         position: FeedPosition,
-        event: Option<Arc<Event>>,
+        event: Option<Arc<PortalEvent>>,
     ) -> impl Future<Output = (FeedPosition, Attempt)> + use<> {
         let node = self.node.clone();
         let sender = Arc::clone(&self.sender);

@@ -35,9 +35,9 @@ const EXHAUSTIVE: [&str; 12] = [
     "src/api/events",
 ];
 
-/// The actions, and the nested commands whose names do not end in `Command`.
-const OTHER_ENUMS: [&str; 5] =
-    ["Action", "AccessChange", "EndpointChange", "LifeCycleChange", "RefundStep"];
+/// The actions, the events, and the nested commands whose names do not end in `Command`.
+const OTHER_ENUMS: [&str; 6] =
+    ["Action", "AccessChange", "EndpointChange", "Event", "LifeCycleChange", "RefundStep"];
 
 /// The names of an enum and of one of its variants.
 type Variant = (String, String);

@@ -1,6 +1,6 @@
 //! Derivation of the portals' events from an audit record.
 //!
-//! The audit record says what happened, and a look-up in the ledger says whose order it was. The
+//! The ledger's event says what happened, and a look-up in the ledger says whose order it was. The
 //! look-ups use only facts that already held at the event's position, so an event comes out the
 //! same whenever it is derived.
 //!
@@ -10,16 +10,16 @@
 
 use std::iter::once;
 
-use stampede_domain::description::Effect;
+use stampede_domain::event::{Transfer, UsedStamp};
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::payment::{Correction, Payment};
-use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
-use stampede_domain::refund::command::{RefundOutcome, RefundStep};
+use stampede_domain::recovery::SaleEffects;
+use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::Remedy;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
-    AccountId, Action, DrillId, LedgerTime, LedgerView as _, Order, OrderId, Outcome,
-    PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah, Undone,
+    AccountId, Action, DrillId, Event, LedgerTime, LedgerView as _, Order, OrderId, PaymentId,
+    PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah, Undone,
 };
 use stampede_proto::v1;
 use stampede_storage::audit::{AuditHash, AuditRecord, AuditedCommand};
@@ -33,13 +33,13 @@ use super::types::{
 use crate::wire;
 
 #[derive(Debug)]
-pub struct Event {
+pub struct PortalEvent {
     /// `None` if the order was not known at the event's position.
     pub account: Option<AccountId>,
     pub message: v1::Event,
 }
 
-impl Event {
+impl PortalEvent {
     /// Whether this event concerns the whole ledger. Such an event has no account, and goes to
     /// every portal.
     pub fn is_for_all(&self) -> bool {
@@ -55,7 +55,7 @@ struct Fact {
     /// names the payment that paid for the order.
     payment: Option<PaymentName>,
     amount: Rupiah,
-    stamping: Option<LostStamping>,
+    document: Option<v1::StampedDocument>,
     stamps_voided: u32,
 }
 
@@ -66,7 +66,7 @@ impl Fact {
             order: None,
             payment: None,
             amount: Rupiah::ZERO,
-            stamping: None,
+            document: None,
             stamps_voided: 0,
         }
     }
@@ -98,8 +98,14 @@ impl Fact {
         Self::money(kind, order, payment, amount)
     }
 
-    fn stamped(stamping: LostStamping) -> Self {
-        Self { stamping: Some(stamping), ..Self::about(DOCUMENT_STAMPED, stamping.order) }
+    fn stamped(stamp: UsedStamp<'_>) -> Self {
+        let document = v1::StampedDocument {
+            document_sha256: stamp.document.as_bytes().to_vec(),
+            document_ref: DocumentRef::text_of(stamp.reference.copied()),
+            series_code: stamp.series.to_string(),
+            number: stamp.number.get(),
+        };
+        Self { document: Some(document), ..Self::about(DOCUMENT_STAMPED, stamp.order) }
     }
 
     fn voided(order: OrderId, refund: Rupiah) -> Vec<Self> {
@@ -116,14 +122,13 @@ pub(super) fn events_in_record(
     drill: Option<DrillId>,
     record: &AuditRecord,
     hash: AuditHash,
-) -> Result<Vec<Event>, StorageError> {
+) -> Result<Vec<PortalEvent>, StorageError> {
     let mut events = Vec::new();
     for (offset, audited) in (0..).zip(record.body.commands()) {
         let place = Place { log_index: record.position.index, offset };
-        if audited.command.drill == drill && !audited.reply.replayed {
-            for (sequence, fact) in (1..).zip(facts(view, audited, place, record.ledger_time)?) {
-                events.push(event(view, fact, hash, place, sequence, record.ledger_time)?);
-            }
+        let Some(happened) = audited.event(drill) else { continue };
+        for (sequence, fact) in (1..).zip(facts(view, happened, audited, place)?) {
+            events.push(event(view, fact, hash, place, sequence, record.ledger_time)?);
         }
     }
     // A stored cursor identifies an event by its number within the entry. Types that a later
@@ -132,66 +137,76 @@ pub(super) fn events_in_record(
     Ok(events)
 }
 
+/// A recovery has the same events as the ordinary commands that it replaces.
 fn facts(
     view: &RocksView,
+    event: Event<'_>,
     audited: &AuditedCommand,
     place: Place,
-    now: LedgerTime,
 ) -> Result<Vec<Fact>, StorageError> {
-    let command = &audited.command.action;
-    Ok(match &audited.reply.outcome {
-        Outcome::PaymentRecorded(outcome) => {
-            let Action::RecordPayment(report) = command else {
-                return Ok(Vec::new());
-            };
-            vec![Fact::payment(report.order, &report.name, report.amount, outcome)]
-        }
-        Outcome::OrdersExpired { .. } => {
+    Ok(match event {
+        Event::OrderCancelled(order) => vec![Fact::about(ORDER_CANCELLED, order)],
+        Event::OrderVoided { order, refund } => Fact::voided(order, refund),
+        Event::OrdersExpired => {
             audited.expired.iter().map(|order| Fact::about(ORDER_EXPIRED, *order)).collect()
         }
-        Outcome::OrderVoided { refund } => {
-            command.describe().order.map(|order| Fact::voided(order, *refund)).unwrap_or_default()
+
+        Event::PaymentRecorded { report, outcome } => {
+            vec![Fact::payment(report.order, &report.name, report.amount, outcome)]
         }
-        outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
-            LostStamping::made_by(command, outcome, now).map(Fact::stamped).into_iter().collect()
+        Event::PaymentReversed(payment) => reversed(payment),
+        Event::EntryCorrected(correction) => corrected(correction).into_iter().collect(),
+
+        Event::RefundSettled(Transfer { payment, amount, .. }) => {
+            let takes_aliases = !matches!(audited.command.action, Action::SettleRefund { .. });
+            let present = if takes_aliases {
+                payment_ids::find(view, payment)?
+            } else {
+                view.get::<Payment>(payment)?
+            };
+            vec![Fact { amount, ..about_payment(view, REFUND_PAID, payment, present, place)? }]
         }
-        Outcome::OrderCancelled => {
-            let Action::CancelOrder { order } = command else { return Ok(Vec::new()) };
-            vec![Fact::about(ORDER_CANCELLED, *order)]
+        Event::TransferFailed(failed) if failed.failure.made_due > Rupiah::ZERO => {
+            vec![Fact::money(REFUND_DUE, failed.order, &failed.payment, failed.failure.made_due)]
         }
-        Outcome::RefundSettled => settled(view, command, place)?.into_iter().collect(),
-        Outcome::PaymentReversed(payment) => reversed(payment),
-        Outcome::EntryCorrected(correction) => corrected(correction).into_iter().collect(),
-        Outcome::Refund(outcome) => match &**outcome {
-            RefundOutcome::TransferFailed(failed) if failed.failure.made_due > Rupiah::ZERO => {
-                vec![Fact::money(
-                    REFUND_DUE,
-                    failed.order,
-                    &failed.payment,
-                    failed.failure.made_due,
-                )]
-            }
-            // No money fell due, but the command may have ended a dispute that was blocking the
-            // refund.
-            RefundOutcome::TransferFailed(failed) => {
-                vec![Fact::refund_updated(failed.order, &failed.payment)]
-            }
-            RefundOutcome::Done => refund_step(view, command, place)?.into_iter().collect(),
-        },
-        Outcome::Recovery(outcome) => {
-            let Action::Recovery(command) = command else { return Ok(Vec::new()) };
-            recovered(command, outcome)
+        // No money fell due, but the command may have ended a dispute that was blocking the refund.
+        Event::TransferFailed(failed) => vec![Fact::refund_updated(failed.order, &failed.payment)],
+        Event::RefundStepTaken(command) if may_need_destination(&command.step) => {
+            let present = payment_ids::find(view, &command.payment)?;
+            vec![about_payment(view, REFUND_UPDATED, &command.payment, present, place)?]
         }
-        Outcome::RestoreRecorded => vec![Fact::new(LEDGER_RESTORED)],
-        Outcome::SeriesOpened
-        | Outcome::OrderPlaced { .. }
-        | Outcome::PolicySet
-        | Outcome::SerialsSkipped(_)
-        | Outcome::SeriesStateSet
-        | Outcome::SerialKeyRotated
-        | Outcome::SealRecorded { .. }
-        | Outcome::PortalUpdated
-        | Outcome::Refused(_) => Vec::new(),
+        Event::RefundPolicySet(policy) if policy.payout_links && !policy.is_dry_run => {
+            vec![Fact::new(REFUNDS_RELEASED)]
+        }
+
+        Event::DocumentStamped(stamp) | Event::StampingRestored { stamp, .. } => {
+            vec![Fact::stamped(stamp)]
+        }
+
+        Event::RestoreRecorded { .. } => vec![Fact::new(LEDGER_RESTORED)],
+        Event::RecoveryFinished => vec![Fact::new(REFUNDS_RELEASED)],
+        Event::SaleRestored { effects, .. } | Event::PaymentReapplied(effects) => {
+            restored_sale(effects)
+        }
+        Event::VoidRestored { order, transfer: Transfer { amount, .. } } => {
+            let paid = Fact { amount, ..Fact::about(REFUND_PAID, order) };
+            Fact::voided(order, amount).into_iter().chain([paid]).collect()
+        }
+
+        Event::SeriesOpened(_)
+        | Event::SeriesStateSet(_)
+        | Event::SerialsSkipped { .. }
+        | Event::SerialKeyRotated { .. }
+        | Event::OrderPlaced { .. }
+        | Event::PolicySet(_)
+        | Event::EntryAllowed { .. }
+        | Event::RefundStepTaken(_)
+        | Event::RefundPolicySet(_)
+        | Event::SealRecorded(_)
+        | Event::PortalUpdated
+        | Event::RecoveryBegun(_)
+        | Event::TrafficResumed
+        | Event::LeasesSet(_) => Vec::new(),
     })
 }
 
@@ -234,24 +249,6 @@ fn corrected(correction: &Correction) -> Option<Fact> {
     (correction.loss == Rupiah::ZERO).then(|| Fact::refund_updated(*order, payment))
 }
 
-/// Returns the event of a refund command that moved no money.
-fn refund_step(
-    view: &RocksView,
-    command: &Action,
-    place: Place,
-) -> Result<Option<Fact>, StorageError> {
-    if let Action::SetRefundPolicy(policy) = command {
-        let allows_links = policy.payout_links && !policy.is_dry_run;
-        return Ok(allows_links.then(|| Fact::new(REFUNDS_RELEASED)));
-    }
-    let Action::Refund(command) = command else { return Ok(None) };
-    if !may_need_destination(&command.step) {
-        return Ok(None);
-    }
-    let present = payment_ids::find(view, &command.payment)?;
-    about_payment(view, REFUND_UPDATED, &command.payment, present, place).map(Some)
-}
-
 /// Whether this step can leave a refund waiting for its portal to supply a destination.
 fn may_need_destination(step: &RefundStep) -> bool {
     match step {
@@ -272,43 +269,16 @@ fn may_need_destination(step: &RefundStep) -> bool {
     }
 }
 
-/// Returns the events of a recovery command, which are the same as for the ordinary commands that
-/// it replaces.
-fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> {
-    match command {
-        RecoveryCommand::RestoreSale(_) | RecoveryCommand::ReapplyPayment { .. } => {
-            let RecoveryOutcome::Sold(sale) = outcome else { return Vec::new() };
-            let SaleEffects { order, placed, recorded, .. } = sale;
-            let recorded = recorded.as_ref().map(|(payment, amount, _, outcome)| {
-                Fact::payment(*order, payment, *amount, outcome)
-            });
-            let is_unpaid =
-                placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
-            let expired = is_unpaid.then(|| Fact::about(ORDER_EXPIRED, *order));
-            let removed = sale.corrected.as_ref().and_then(corrected);
-            [expired, removed, recorded].into_iter().flatten().collect()
-        }
-        RecoveryCommand::RestoreStamping(stamping) => vec![Fact::stamped(*stamping)],
-        RecoveryCommand::RecordLostPayout { amount, .. } => {
-            let RecoveryOutcome::VoidedAndSettled { order } = outcome else { return Vec::new() };
-            let paid = Fact { amount: *amount, ..Fact::about(REFUND_PAID, *order) };
-            Fact::voided(*order, *amount).into_iter().chain([paid]).collect()
-        }
-        RecoveryCommand::Finish => vec![Fact::new(REFUNDS_RELEASED)],
-        RecoveryCommand::Begin(_)
-        | RecoveryCommand::Resume
-        | RecoveryCommand::RestoreSeal(_)
-        | RecoveryCommand::SetLeases(_) => Vec::new(),
-    }
-}
-
-fn settled(view: &RocksView, command: &Action, place: Place) -> Result<Option<Fact>, StorageError> {
-    let Some((name, amount, _)) = command.as_settlement() else { return Ok(None) };
-    let takes_aliases = !matches!(command, Action::SettleRefund { .. });
-    let present =
-        if takes_aliases { payment_ids::find(view, name)? } else { view.get::<Payment>(name)? };
-    let paid = about_payment(view, REFUND_PAID, name, present, place)?;
-    Ok(Some(Fact { amount, ..paid }))
+fn restored_sale(sale: &SaleEffects) -> Vec<Fact> {
+    let SaleEffects { order, placed, recorded, .. } = sale;
+    let recorded = recorded
+        .as_ref()
+        .map(|(payment, amount, _, outcome)| Fact::payment(*order, payment, *amount, outcome));
+    let is_unpaid =
+        placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
+    let expired = is_unpaid.then(|| Fact::about(ORDER_EXPIRED, *order));
+    let removed = sale.corrected.as_ref().and_then(corrected);
+    [expired, removed, recorded].into_iter().flatten().collect()
 }
 
 /// Builds an event about the payment `name`. It looks up the payment's order and recorded name,
@@ -358,25 +328,25 @@ fn removed_payment(
 fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, StorageError> {
     let record =
         view.audit_record(entry.log_index)?.as_deref().map(decode_audit_record).transpose()?;
-    let Some(audited) =
-        record.as_ref().and_then(|record| record.body.commands().get(entry.offset as usize))
-    else {
-        return Ok(Vec::new());
-    };
+    let audited =
+        record.as_ref().and_then(|record| record.body.commands().get(entry.offset as usize));
+    let event = audited.and_then(|audited| audited.event(audited.command.drill));
+
     // If a recovery recorded this payment a second time, read the ids from the command that first
     // recorded it.
-    if let Outcome::Recovery(outcome) = &audited.reply.outcome
-        && let RecoveryOutcome::Sold(SaleEffects { corrected: Some(first), .. }) = &**outcome
+    if let Some(Event::SaleRestored { effects, .. } | Event::PaymentReapplied(effects)) = event
+        && let Some(first) = &effects.corrected
     {
         return further_ids(view, first.entry);
     }
-    let command = &audited.command.action;
-    let details = match command.describe().effect {
-        Effect::Payment(report) => Some(&report.details),
-        Effect::RestoredSale(sale) => Some(&sale.details),
-        _ => None,
+    let details = if let Some(Event::SaleRestored { sale, .. }) = event {
+        &sale.details
+    } else if let Some(Event::PaymentRecorded { report, .. }) = event {
+        &report.details
+    } else {
+        return Ok(Vec::new());
     };
-    Ok(details.into_iter().flat_map(PaymentDetails::further_ids).cloned().collect())
+    Ok(details.further_ids().cloned().collect())
 }
 
 fn event(
@@ -386,7 +356,7 @@ fn event(
     place: Place,
     sequence: u32,
     now: LedgerTime,
-) -> Result<Event, StorageError> {
+) -> Result<PortalEvent, StorageError> {
     // Ignore an order that was placed after this event, as happens when its payment came first. The
     // positions may be equal, because a recovery places and pays an order in one command.
     let order = fact
@@ -414,14 +384,9 @@ fn event(
         order_id,
         payment: payment.as_ref().map(wire::payment_name),
         amount_idr: wire::idr(fact.amount),
-        document: fact.stamping.map(|stamping| v1::StampedDocument {
-            document_sha256: stamping.document.as_bytes().to_vec(),
-            document_ref: DocumentRef::text_of(stamping.reference),
-            series_code: stamping.series.to_string(),
-            number: stamping.number.get(),
-        }),
+        document: fact.document,
         sequence,
         stamps_voided: fact.stamps_voided,
     };
-    Ok(Event { account, message })
+    Ok(PortalEvent { account, message })
 }

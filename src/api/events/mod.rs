@@ -26,7 +26,7 @@ use stampede_storage::audit::AuditHash;
 use stampede_storage::codec::decode_audit_record;
 use stampede_storage::{RocksView, StorageError};
 
-pub use self::derive::Event;
+pub use self::derive::PortalEvent;
 pub use self::types::TYPES;
 use crate::limits::{
     EVENT_CACHE_WEIGHT_MAX, EVENT_COMMANDS_PER_PAGE_MAX, EVENTS_EXAMINED_PER_PAGE_MAX,
@@ -51,7 +51,7 @@ struct Entry {
     record: AuditHash,
     time: LedgerTime,
     commands: usize,
-    events: Vec<Arc<Event>>,
+    events: Vec<Arc<PortalEvent>>,
 }
 
 impl Entry {
@@ -69,7 +69,7 @@ pub struct Reader {
 }
 
 pub struct EventPage {
-    pub events: Vec<(FeedPosition, Arc<Event>)>,
+    pub events: Vec<(FeedPosition, Arc<PortalEvent>)>,
     pub next: FeedPosition,
     pub has_more: bool,
 }
@@ -87,7 +87,7 @@ impl Reader {
         from: FeedPosition,
         size: usize,
         prefix: &str,
-        is_wanted: impl Fn(&Event) -> bool,
+        is_wanted: impl Fn(&PortalEvent) -> bool,
     ) -> Result<EventPage, StorageError> {
         let is_real = self.drill.is_none();
         let mut index = is_real.then(|| self.view.event_entries(prefix, from.log_index)).flatten();
@@ -121,7 +121,10 @@ impl Reader {
         Ok(EventPage { events, next, has_more: next.log_index < self.end() })
     }
 
-    pub fn event_at(&self, position: FeedPosition) -> Result<Option<Arc<Event>>, StorageError> {
+    pub fn event_at(
+        &self,
+        position: FeedPosition,
+    ) -> Result<Option<Arc<PortalEvent>>, StorageError> {
         Ok(self
             .entry(position.log_index)?
             .and_then(|(entry, _)| entry.events.get(position.event as usize).cloned()))

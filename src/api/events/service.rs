@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep_until};
 use tonic::{Request, Response, Status};
 
 use super::cursor::Cursor;
-use super::{Event, FIRST_INDEX, Feed, Reader};
+use super::{FIRST_INDEX, Feed, PortalEvent, Reader};
 use crate::admission::sharer::Sharer;
 use crate::handler::Handler;
 use crate::handler::read_pool::Lane;
@@ -169,7 +169,7 @@ fn list(
         },
     };
     let role = rights.caller().map(|caller| caller.role);
-    let is_visible = |event: &Event| {
+    let is_visible = |event: &PortalEvent| {
         event.account.as_ref().map_or(role != Some(Role::Portal), |it| rights.sees_account(it))
     };
     let portal = rights.caller().filter(|caller| caller.role == Role::Portal);
@@ -178,7 +178,7 @@ fn list(
     let Some(next) = reader.cursor(page.next)? else {
         return Ok(Err(Failure::new(Reason::NoLeader, "the cluster is not initialised")));
     };
-    let shown = |(_, event): (_, Arc<Event>)| {
+    let shown = |(_, event): (_, Arc<PortalEvent>)| {
         let mut message = event.message.clone();
         // As in the list of an account's stamps, a clerk gets no digests or references.
         if let Some(document) = message.document.as_mut().filter(|_| role == Some(Role::Clerk)) {

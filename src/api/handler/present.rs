@@ -11,7 +11,7 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::stamping::Seals;
 use stampede_domain::{
-    Command, LedgerView, Order, OrderId, Outcome, Payment, PaymentName, Refund, SeriesCode,
+    Command, Event, LedgerView, Order, OrderId, Outcome, Payment, PaymentName, Refund, SeriesCode,
     StampNumber,
 };
 use stampede_net::Call;
@@ -40,20 +40,14 @@ struct Subject {
 
 impl Subject {
     fn from_executed((command, receipt, outcome): Executed<'_>) -> Self {
-        let Description { effect, order, payment, stamp, .. } = command.action.describe();
-
-        if let Outcome::StampedFromAccount { order, series, number } = *outcome {
-            return Self { order: Some(order), stamp: Some((series, number)), ..Self::default() };
+        if let Some(Event::DocumentStamped(used)) = Event::new(&command.action, outcome) {
+            let stamp = Some((used.series, used.number));
+            return Self { order: Some(used.order), stamp, ..Self::default() };
         }
 
+        let Description { effect, order, payment, stamp, .. } = command.action.describe();
         let mut names: Vec<_> = payment.into_iter().cloned().collect();
         match effect {
-            Effect::Stamping { .. } => {
-                let Outcome::DocumentStamped { series, number } = *outcome else {
-                    return Self::default();
-                };
-                Self { order, stamp: Some((series, number)), ..Self::default() }
-            }
             Effect::Payment(report) if report.details.is_empty() => {
                 Self { payment: names, ..Self::default() }
             }
@@ -62,7 +56,7 @@ impl Subject {
                     .extend(report.details.further_ids().map(|id| report.name.with_id(id.clone())));
                 Self { payment: names, recorded: receipt.position, ..Self::default() }
             }
-            Effect::ReappliedPayment => Self::default(),
+            Effect::Stamping { .. } | Effect::ReappliedPayment => Self::default(),
             _ => Self { order, payment: names, stamp, recorded: None },
         }
     }

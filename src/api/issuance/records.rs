@@ -8,10 +8,9 @@ use std::time::Instant;
 
 use stampede_domain::portal::{PortalName, Quota};
 use stampede_domain::recovery::LostSale;
-use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Action, LedgerView, Order, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode,
-    StampNumber,
+    AccountId, Action, Event, LedgerView, Order, OrderId, Outcome, PaymentOutcome, Refusal,
+    SeriesCode, StampNumber,
 };
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
@@ -105,20 +104,15 @@ impl<N: LedgerNode> Issuance<N> {
         rights: &Rights,
     ) -> Option<Query> {
         let is_real = self.handler.drill().is_none();
-        if let Outcome::StampedFromAccount { order, series, number } = *outcome {
-            return Some(Query::Stamp(order, series, number));
-        }
-        if let Outcome::DocumentStamped { series, number } = *outcome
-            && let Action::StampDocument { source: StampSource::Order(order), .. } = command.action
-        {
-            return Some(Query::Stamp(order, series, number));
-        }
-        if commit_info.replayed
-            && let Outcome::PaymentRecorded(PaymentOutcome::Applied(_)) = outcome
-            && let Action::RecordPayment(report) = &command.action
-        {
-            let gets_receipt = is_real && rights.sees_codes();
-            return gets_receipt.then_some(Query::Sale(report.order));
+        match Event::new(&command.action, outcome) {
+            Some(Event::DocumentStamped(stamp)) => {
+                return Some(Query::Stamp(stamp.order, stamp.series, stamp.number));
+            }
+            Some(Event::PaymentRecorded { report, outcome: PaymentOutcome::Applied(_) }) => {
+                let gets_receipt = commit_info.replayed && is_real && rights.sees_codes();
+                return gets_receipt.then_some(Query::Sale(report.order));
+            }
+            _ => {}
         }
         if let Outcome::Refused(refusal) = *outcome
             && matches!(refusal, Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded)

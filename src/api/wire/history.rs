@@ -3,18 +3,18 @@
 
 use std::iter::once;
 
-use stampede_domain::recovery::LostStamping;
-use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::event::Transfer;
+use stampede_domain::recovery::{LostSale, SaleEffects};
 use stampede_domain::series::{SeriesTerms, StateChange};
 use stampede_domain::stamping::{DocumentRef, SealedFile, Seals, StampSource};
 use stampede_domain::{
-    Action, Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentName,
+    Action, Command, DocumentDigest, DrillId, Event, LedgerTime, OrderId, PaymentName,
     PaymentOutcome, PolicyTerms, ReversedPayment, Rupiah, SettlementReference,
 };
-use stampede_proto::admin::ledger_event::Event;
+use stampede_proto::admin::ledger_event::Event as Shown;
 use stampede_proto::admin::logged_command::Command as Logged;
 use stampede_proto::{admin, v1};
-use stampede_storage::audit::{AuditRecord, AuditedCommand};
+use stampede_storage::audit::AuditRecord;
 
 use super::{idr, key_rotation, ms, payments, portals, recovery, refunds};
 
@@ -183,122 +183,120 @@ pub fn seals(seals: &Seals) -> admin::Seals {
 /// `drill` is `None`. The list is empty if the record changed nothing in that ledger.
 #[must_use]
 pub fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
-    let events_at = |(offset, audited)| {
-        let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
-        command_events(audited, drill, record.ledger_time).into_iter().map(event)
-    };
-    (0..).zip(record.body.commands()).flat_map(events_at).collect()
+    let mut events = Vec::new();
+    for (offset, audited) in (0..).zip(record.body.commands()) {
+        let Some(event) = audited.event(drill) else { continue };
+        let shown = show(event, &audited.expired, record.ledger_time);
+        events.extend(
+            shown.into_iter().map(|event| admin::LedgerEvent { offset, event: Some(event) }),
+        );
+    }
+    events
 }
 
-fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerTime) -> Vec<Event> {
-    let command = &audited.command.action;
-    if audited.reply.replayed || audited.command.drill != drill {
-        return Vec::new();
-    }
-    let outcome = &audited.reply.outcome;
-    if let Outcome::Refused(_) = outcome {
-        return Vec::new();
-    }
-    // Check this for every command, because a payout can result in a reversal too.
-    if let Outcome::PaymentReversed(reversed) = outcome {
-        return reversal_events(reversed);
-    }
+/// A recovery shows as the ordinary commands that it replaces, so a consumer of events needs no
+/// knowledge of recovery.
+fn show(event: Event<'_>, expired: &[OrderId], now: LedgerTime) -> Vec<Shown> {
+    let shown = match event {
+        Event::SeriesOpened(terms) => Shown::SeriesOpened(series_terms(terms)),
+        Event::SeriesStateSet(change) => Shown::SeriesStateSet(state_change(change)),
+        Event::SerialsSkipped { series, gap } => Shown::SerialsSkipped(admin::SerialsSkipped {
+            series_code: series.to_string(),
+            gap: Some(super::serial_gap(gap)),
+        }),
+        Event::SerialKeyRotated { from, to } => Shown::SerialKeyRotated(key_rotation(from, to)),
 
-    // The `else` branches below should never run, because a command's outcome always matches its
-    // kind. A replay of the audit trail would report a record in which it does not.
-    let event = match command {
-        Action::OpenSeries(terms) => Event::SeriesOpened(series_terms(terms)),
-        Action::SetSeriesState(change) => Event::SeriesStateSet(state_change(*change)),
-        Action::ExpireOrders { .. } | Action::HoldOrders { .. } => {
-            let expired = |order: &_| Event::OrderExpired(order_ended(order));
-            return audited.expired.iter().map(expired).collect();
-        }
-        Action::PlaceOrder { order, account, series, quantity } => {
-            let Outcome::OrderPlaced { amount, expires_at } = outcome else { return Vec::new() };
-            Event::OrderPlaced(admin::OrderPlaced {
+        Event::OrderPlaced { order, account, series, quantity, amount, expires_at } => {
+            Shown::OrderPlaced(admin::OrderPlaced {
                 order_id: order.to_string(),
                 account_id: account.as_str().to_owned(),
                 series_code: series.as_str().to_owned(),
                 quantity: quantity.get(),
-                amount_idr: idr(*amount),
+                amount_idr: idr(amount),
                 expires_at_ms: ms(expires_at.0),
             })
         }
-        Action::RecordPayment(report) => {
-            let Outcome::PaymentRecorded(outcome) = outcome else { return Vec::new() };
+        Event::OrderCancelled(order) => Shown::OrderCancelled(order_ended(order)),
+        Event::OrderVoided { order, refund } => order_voided(order, refund),
+        Event::OrdersExpired => {
+            return expired.iter().map(|order| Shown::OrderExpired(order_ended(*order))).collect();
+        }
+        Event::PolicySet(terms) => Shown::PolicySet(policy_terms(terms)),
+
+        Event::PaymentRecorded { report, outcome } => {
             payment_recorded(&report.name, report.order, report.amount, report.details.fee, outcome)
         }
-        Action::Recovery(command) => return recovery::events(command, outcome, now),
-        Action::Refund(command) => refund_event(command, outcome),
-        Action::SetRefundPolicy(policy) => Event::RefundStep(refunds::logged_policy(policy)),
-        Action::AllowEntry { payment, entry } => {
-            Event::RefundStep(refunds::logged_allow(payment, *entry))
-        }
-        Action::CorrectEntry { .. } => {
-            let Outcome::EntryCorrected(correction) = outcome else { return Vec::new() };
+        Event::PaymentReversed(reversed) => return reversal_events(reversed),
+        Event::EntryCorrected(correction) => {
             let voided =
                 correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
-            return once(Event::EntryCorrected(super::correction(correction)))
-                .chain(voided)
-                .collect();
+            let corrected = Shown::EntryCorrected(super::correction(correction));
+            return once(corrected).chain(voided).collect();
         }
-        Action::CancelOrder { order } => Event::OrderCancelled(order_ended(order)),
-        Action::VoidOrder { order, .. } => {
-            let Outcome::OrderVoided { refund } = outcome else { return Vec::new() };
-            order_voided(*order, *refund)
+        Event::EntryAllowed { payment, entry } => {
+            Shown::RefundStep(refunds::logged_allow(payment, entry))
         }
-        Action::StampDocument { .. } => {
-            return LostStamping::made_by(command, outcome, now)
-                .iter()
-                .map(document_stamped)
-                .collect();
-        }
-        Action::RecordSeal(sealed) => Event::SealRecorded(sealed_file(sealed)),
-        Action::SkipSerials { series, .. } => {
-            let Outcome::SerialsSkipped(gap) = outcome else { return Vec::new() };
-            Event::SerialsSkipped(admin::SerialsSkipped {
-                series_code: series.to_string(),
-                gap: Some(super::serial_gap(*gap)),
+
+        Event::RefundSettled(transfer) => refund_settled(transfer),
+        Event::TransferFailed(failed) => Shown::TransferFailed(refunds::transfer_failed(failed)),
+        Event::RefundStepTaken(command) => Shown::RefundStep(refunds::logged(command)),
+        Event::RefundPolicySet(policy) => Shown::RefundStep(refunds::logged_policy(policy)),
+
+        Event::DocumentStamped(stamp) | Event::StampingRestored { stamp, .. } => {
+            Shown::DocumentStamped(admin::DocumentStamped {
+                order_id: stamp.order.to_string(),
+                document_sha256: stamp.document.as_bytes().to_vec(),
+                series_code: stamp.series.to_string(),
+                number: stamp.number.get(),
+                document_ref: DocumentRef::text_of(stamp.reference.copied()),
             })
         }
-        Action::SettleRefund { payment, amount, reference } => {
-            refund_settled(payment, *amount, reference)
+        Event::SealRecorded(sealed) => Shown::SealRecorded(sealed_file(sealed)),
+
+        Event::RestoreRecorded { old_cluster, at_ms } => {
+            Shown::HistoryRestored(restore(old_cluster, at_ms))
         }
-        Action::SetPolicy(terms) => Event::PolicySet(policy_terms(*terms)),
-        Action::RecordRestore { old_cluster, at_ms } => {
-            Event::HistoryRestored(restore(*old_cluster, *at_ms))
+        Event::SaleRestored { sale, effects } => return sale_events(Some(sale), effects, now),
+        Event::PaymentReapplied(effects) => return sale_events(None, effects, now),
+        Event::VoidRestored { order, transfer } => {
+            return vec![order_voided(order, transfer.amount), refund_settled(transfer)];
         }
-        Action::RotateSerialKey { from, to } => Event::SerialKeyRotated(key_rotation(*from, *to)),
-        Action::ReversePayment { .. } | Action::Portal(_) => return Vec::new(),
+
+        Event::PortalUpdated
+        | Event::RecoveryBegun(_)
+        | Event::TrafficResumed
+        | Event::RecoveryFinished
+        | Event::LeasesSet(_) => return Vec::new(),
     };
-    vec![event]
+    vec![shown]
 }
 
-/// Returns the event of a refund command that took effect. The caller handles reversals.
-fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
-    if let RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. } =
-        &command.step
-        && *outcome == Outcome::RefundSettled
-    {
-        return refund_settled(&command.payment, *amount, reference);
-    }
-    let Outcome::Refund(outcome) = outcome else {
-        return Event::RefundStep(refunds::logged(command));
-    };
-    match &**outcome {
-        RefundOutcome::TransferFailed(failed) => {
-            Event::TransferFailed(refunds::transfer_failed(failed))
+fn sale_events(sale: Option<&LostSale>, effects: &SaleEffects, now: LedgerTime) -> Vec<Shown> {
+    let mut events = Vec::new();
+    if let Some((sale, amount)) = sale.zip(effects.placed) {
+        events.push(Shown::OrderPlaced(admin::OrderPlaced {
+            order_id: sale.order.to_string(),
+            account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
+            series_code: sale.serials.series.to_string(),
+            quantity: sale.serials.quantity.get(),
+            amount_idr: idr(amount),
+            expires_at_ms: ms(now.0),
+        }));
+        if !matches!(effects.recorded, Some((.., PaymentOutcome::Applied(_)))) {
+            events.push(Shown::OrderExpired(order_ended(sale.order)));
         }
-        RefundOutcome::Done => Event::RefundStep(refunds::logged(command)),
     }
+    if let Some(correction) = &effects.corrected {
+        events.push(Shown::EntryCorrected(super::correction(correction)));
+    }
+    if let Some((payment, amount, fee, outcome)) = &effects.recorded {
+        events.push(payment_recorded(payment, effects.order, *amount, *fee, outcome));
+    }
+    events
 }
 
-pub(super) fn refund_settled(
-    payment: &PaymentName,
-    amount: Rupiah,
-    reference: &SettlementReference,
-) -> Event {
-    Event::RefundSettled(settlement(payment, amount, reference))
+fn refund_settled(Transfer { payment, amount, reference }: Transfer<'_>) -> Shown {
+    Shown::RefundSettled(settlement(payment, amount, reference))
 }
 
 fn settlement(
@@ -314,15 +312,15 @@ fn settlement(
     }
 }
 
-pub(super) fn payment_recorded(
+fn payment_recorded(
     payment: &PaymentName,
     order: OrderId,
     amount: Rupiah,
     fee: Rupiah,
     outcome: &PaymentOutcome,
-) -> Event {
+) -> Shown {
     let serials = outcome.serials().map(|range| super::serial_range(&range, Vec::new()));
-    Event::PaymentRecorded(admin::PaymentRecorded {
+    Shown::PaymentRecorded(admin::PaymentRecorded {
         payment: Some(super::payment_name(payment)),
         order_id: order.to_string(),
         amount_idr: idr(amount),
@@ -334,32 +332,22 @@ pub(super) fn payment_recorded(
 
 /// Returns the event of a reversal, followed by ordinary events for the void and the settlement
 /// that it caused, if any. Those serve consumers that do not know reversals.
-fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
+fn reversal_events(reversed: &ReversedPayment) -> Vec<Shown> {
     let ReversedPayment { payment, order, reversal } = reversed;
     let voided = reversal.voids_order.then(|| order_voided(*order, Rupiah::ZERO));
-    let settled = reversal
-        .settles_refund
-        .then(|| refund_settled(payment, reversal.refund_part, &reversal.reference));
-    once(Event::PaymentReversed(super::reversed_payment(reversed)))
+    let transfer =
+        Transfer { payment, amount: reversal.refund_part, reference: &reversal.reference };
+    let settled = reversal.settles_refund.then(|| refund_settled(transfer));
+    once(Shown::PaymentReversed(super::reversed_payment(reversed)))
         .chain(voided)
         .chain(settled)
         .collect()
 }
 
-pub(super) fn document_stamped(stamping: &LostStamping) -> Event {
-    Event::DocumentStamped(admin::DocumentStamped {
-        order_id: stamping.order.to_string(),
-        document_sha256: stamping.document.as_bytes().to_vec(),
-        series_code: stamping.series.to_string(),
-        number: stamping.number.get(),
-        document_ref: DocumentRef::text_of(stamping.reference),
-    })
+fn order_voided(order: OrderId, refund: Rupiah) -> Shown {
+    Shown::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: idr(refund) })
 }
 
-pub(super) fn order_voided(order: OrderId, refund: Rupiah) -> Event {
-    Event::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: idr(refund) })
-}
-
-pub(super) fn order_ended(order: &OrderId) -> admin::OrderEnded {
+fn order_ended(order: OrderId) -> admin::OrderEnded {
     admin::OrderEnded { order_id: order.to_string() }
 }

@@ -1,19 +1,13 @@
-//! Wire forms of the recovery commands. Each produces the same events as the ordinary commands that
-//! it replaces, so a consumer of events needs no knowledge of recovery.
+//! Wire forms of the recovery commands.
 
-use stampede_domain::recovery::{
-    LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects,
-};
+use stampede_domain::SeriesCode;
+use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
 use stampede_domain::stamping::DocumentRef;
-use stampede_domain::{LedgerTime, Outcome, PaymentOutcome, SeriesCode};
 use stampede_proto::admin;
-use stampede_proto::admin::ledger_event::Event;
 use stampede_proto::admin::recovery_command::Command as Logged;
 
-use super::history::{
-    document_stamped, order_ended, order_voided, payment_recorded, refund_settled, sealed_file,
-};
-use super::{correction, idr, ms, payment_name, payments, serial_range};
+use super::history::sealed_file;
+use super::{idr, ms, payment_name, payments, serial_range};
 
 pub(crate) const fn terms(terms: RecoveryTerms) -> admin::RecoveryTerms {
     let RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key } = terms;
@@ -66,61 +60,4 @@ pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
         }
     };
     admin::RecoveryCommand { command: Some(command) }
-}
-
-/// Returns the events of a recovery command that took effect at `now`. The caller handles
-/// reversals.
-pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTime) -> Vec<Event> {
-    let outcome =
-        if let Outcome::Recovery(outcome) = outcome { &**outcome } else { &RecoveryOutcome::Done };
-    match command {
-        RecoveryCommand::RestoreSale(sale) => {
-            let RecoveryOutcome::Sold(effects) = outcome else { return Vec::new() };
-            sale_events(Some(sale), effects, now)
-        }
-        RecoveryCommand::ReapplyPayment { .. } => {
-            let RecoveryOutcome::Sold(effects) = outcome else { return Vec::new() };
-            sale_events(None, effects, now)
-        }
-        RecoveryCommand::RestoreStamping(stamping) => vec![document_stamped(stamping)],
-        RecoveryCommand::RestoreSeal(sealed) => vec![Event::SealRecorded(sealed_file(sealed))],
-        RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
-            let voided = if let RecoveryOutcome::VoidedAndSettled { order } = outcome {
-                Some(*order)
-            } else {
-                None
-            };
-            let settled = refund_settled(payment, *amount, reference);
-            voided.map(|order| order_voided(order, *amount)).into_iter().chain([settled]).collect()
-        }
-        RecoveryCommand::Begin(_)
-        | RecoveryCommand::Resume
-        | RecoveryCommand::Finish
-        | RecoveryCommand::SetLeases(_) => Vec::new(),
-    }
-}
-
-fn sale_events(sale: Option<&LostSale>, effects: &SaleEffects, now: LedgerTime) -> Vec<Event> {
-    let mut events = Vec::new();
-    if let Some((sale, amount)) = sale.zip(effects.placed) {
-        events.push(Event::OrderPlaced(admin::OrderPlaced {
-            order_id: sale.order.to_string(),
-            account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
-            series_code: sale.serials.series.to_string(),
-            quantity: sale.serials.quantity.get(),
-            amount_idr: idr(amount),
-            expires_at_ms: ms(now.0),
-        }));
-        if !matches!(effects.recorded, Some((.., PaymentOutcome::Applied(_)))) {
-            events.push(Event::OrderExpired(order_ended(&sale.order)));
-        }
-    }
-    events.extend(
-        effects.corrected.as_ref().map(|corrected| Event::EntryCorrected(correction(corrected))),
-    );
-    let recorded = effects.recorded.as_ref();
-    events.extend(recorded.map(|(payment, amount, fee, outcome)| {
-        payment_recorded(payment, effects.order, *amount, *fee, outcome)
-    }));
-    events
 }

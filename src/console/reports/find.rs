@@ -12,10 +12,9 @@ use std::ops::ControlFlow;
 
 use stampede_api::wire::{self, validate};
 use stampede_domain::description::Effect;
-use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Action, DocumentDigest, Gateway, LedgerTime, LedgerView as _, Order, OrderId,
-    Outcome, PaymentId, PaymentName, Place, SettlementReference,
+    AccountId, Action, DocumentDigest, Event, Executed, Gateway, LedgerTime, LedgerView as _,
+    Order, OrderId, PaymentId, PaymentName, Place, SettlementReference,
 };
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
@@ -25,7 +24,7 @@ use tokio::time::Instant;
 
 use super::super::search::{cleaned, payment_of, shows_documents};
 use super::pacer::Pacer;
-use super::trail::{self, Executed};
+use super::trail;
 use crate::limits;
 
 /// Later than every command.
@@ -57,22 +56,22 @@ impl Query {
         }
     }
 
-    /// If `command` placed an order for the account that the query names, returns that account.
-    fn quoted_account<'a>(&self, command: &'a Action) -> Option<&'a AccountId> {
-        let Action::PlaceOrder { account, .. } = command else { return None };
+    /// If the command placed an order for the account that the query names, returns that account.
+    fn quoted_account<'a>(&self, event: Event<'a>) -> Option<&'a AccountId> {
+        let Event::OrderPlaced { account, .. } = event else { return None };
         is_quoted_as(account, self.account.as_ref()?).then_some(account)
     }
 
     /// Returns the payment that the command recorded, if the query equals one of the payment's ids.
     /// The comparison ignores case.
-    fn quoted_payment<'a>(&self, executed: &'a Executed<'_>) -> Option<&'a PaymentName> {
+    fn quoted_payment<'a>(&self, event: Event<'a>) -> Option<&'a PaymentName> {
         let (gateway, quoted) = self.payment.as_ref()?;
-        let (name, ..) = executed.recorded()?;
+        let (name, ..) = event.recorded_payment()?;
         if gateway.as_ref().is_some_and(|gateway| *gateway != name.gateway) {
             return None;
         }
         let mut ids = vec![&name.payment_id];
-        if let Action::RecordPayment(report) = executed.command {
+        if let Event::PaymentRecorded { report, .. } = event {
             ids.extend(report.details.further_ids());
         }
         ids.iter().any(|id| id.as_str().eq_ignore_ascii_case(quoted.as_str())).then_some(name)
@@ -205,10 +204,9 @@ fn add_references(
     let (commands, next) =
         view.commands_with_reference(reference, from, limits::SEARCH_MATCHES_MAX)?;
     for TrailCommand { command, reply, at } in &commands {
-        let command = &command.action;
-        let executed = Executed { command, outcome: &reply.outcome, place: reply.place, at: *at };
-        if let Some(order) = executed.affected_order(view)? {
-            found.mentions.push(mention(reference_kind(command), order, &executed));
+        let Some(executed) = Executed::new(command, reply, *at) else { continue };
+        if let Some(order) = trail::affected_order(view, &executed)? {
+            found.mentions.push(mention(reference_kind(executed.action), order, &executed));
         }
     }
     Ok(next.map_or(Resume::Trail(NEWEST), Resume::References))
@@ -227,8 +225,8 @@ fn walk(
             return Ok(ControlFlow::Break(()));
         }
         found.mentions.extend(digest_mention(view, query, executed)?);
-        found.payments.extend(query.quoted_payment(executed).map(wire::payment_name));
-        accounts.extend(query.quoted_account(executed.command).cloned());
+        found.payments.extend(query.quoted_payment(executed.event).map(wire::payment_name));
+        accounts.extend(query.quoted_account(executed.event).cloned());
         Ok(ControlFlow::Continue(()))
     })
 }
@@ -287,36 +285,25 @@ fn digest_mention(
     executed: &Executed<'_>,
 ) -> Result<Option<Mention>, StorageError> {
     let Some(digest) = query.digest else { return Ok(None) };
-    if let Effect::Seal(seal) = executed.command.describe().effect
-        && seal.file == digest
-    {
-        let holder = view.holder(seal.series, seal.number)?;
-        return Ok(holder.map(|order| mention(MentionKind::SealedFile, order, executed)));
-    }
-    Ok(stamping_of(executed)
-        .filter(|(_, document)| *document == digest)
-        .map(|(order, _)| mention(MentionKind::Document, order, executed)))
+    Ok(match executed.event {
+        Event::SealRecorded(seal) if seal.file == digest => {
+            let holder = view.holder(seal.series, seal.number)?;
+            holder.map(|order| mention(MentionKind::SealedFile, order, executed))
+        }
+        Event::DocumentStamped(stamp) | Event::StampingRestored { stamp, .. }
+            if *stamp.document == digest =>
+        {
+            Some(mention(MentionKind::Document, stamp.order, executed))
+        }
+        _ => None,
+    })
 }
 
-fn reference_kind(command: &Action) -> MentionKind {
-    match command.describe().effect {
+fn reference_kind(action: &Action) -> MentionKind {
+    match action.describe().effect {
         Effect::Reversal { .. } => MentionKind::Reversal,
         Effect::Settlement(_) => MentionKind::Settlement,
         Effect::Dispute => MentionKind::Dispute,
         _ => MentionKind::Transfer,
-    }
-}
-
-fn stamping_of(executed: &Executed<'_>) -> Option<(OrderId, DocumentDigest)> {
-    if let Effect::RestoredStamping(lost) = executed.command.describe().effect {
-        return Some((lost.order, lost.document));
-    }
-    let Action::StampDocument { ref source, document, .. } = *executed.command else { return None };
-    match *source {
-        StampSource::Order(order) => Some((order, document)),
-        StampSource::Account(_) => {
-            let Outcome::StampedFromAccount { order, .. } = executed.outcome else { return None };
-            Some((*order, document))
-        }
     }
 }

@@ -15,8 +15,8 @@ use std::ops::ControlFlow;
 use stampede_api::wire::{self, validate};
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{
-    AccountId, LedgerTime, LedgerView as _, Order, Payment, PaymentOutcome, Place, Refund,
-    RefundReason, Rupiah,
+    AccountId, Executed, LedgerTime, LedgerView as _, Order, Payment, PaymentOutcome, Place,
+    Refund, RefundReason, Rupiah,
 };
 use stampede_net::errors::Failure;
 use stampede_proto::admin::{ListNewestRequest, ListNewestResponse, ListedRecord};
@@ -26,7 +26,7 @@ use tokio::time::Instant;
 
 use super::filter::{Filter, List};
 use super::pacer::Pacer;
-use super::trail::{self, Executed, Next};
+use super::trail::{self, Next};
 use crate::limits;
 
 pub(super) async fn page(
@@ -115,9 +115,13 @@ impl Reader<'_> {
         command: &Executed<'_>,
     ) -> Result<Option<ListedRecord>, StorageError> {
         let view = self.view;
-        match (list, command.recorded()) {
+        match (list, command.event.recorded_payment()) {
             (List::Orders, _) => {
-                match command.placed().map(|id| view.get::<Order>(&id)).transpose()?.flatten() {
+                match trail::placed_order(command.event)
+                    .map(|id| view.get::<Order>(&id))
+                    .transpose()?
+                    .flatten()
+                {
                     Some(order) if self.is_wanted(&order) => self.order_record(&order).map(Some),
                     _ => Ok(None),
                 }
@@ -129,11 +133,13 @@ impl Reader<'_> {
                     view.get::<Payment>(name)?.filter(|payment| payment.recorded == command.place);
                 payment.map_or(Ok(None), |payment| self.payment_record(payment))
             }
-            (List::Payments, _) | (List::Refunds, Some((_, _, true))) => Ok(None),
+            (List::Payments, _) | (List::Refunds, Some((_, _, PaymentOutcome::Applied(_)))) => {
+                Ok(None)
+            }
             (List::Refunds, recorded) => {
                 let payment = match recorded {
                     Some((name, ..)) => view.get::<Payment>(name)?,
-                    None => command.affected_payment(view)?,
+                    None => trail::affected_payment(view, command)?,
                 };
                 let Some(payment) = payment else { return Ok(None) };
                 Ok(self

@@ -19,10 +19,11 @@ use filter::List;
 use pacer::Pacer;
 use stampede_api::issuance::Issuance;
 use stampede_api::wire;
-use stampede_domain::{Action, LedgerView as _};
+use stampede_domain::{Event, LedgerView as _};
 use stampede_net::Call;
 use stampede_proto::admin::report_service_server::ReportService;
 use stampede_proto::{admin, v1};
+use stampede_storage::audit::AuditRecord;
 use stampede_storage::codec::decode_audit_record;
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use tokio::time::Instant;
@@ -48,15 +49,12 @@ impl Console {
 fn restored_at_ms(view: &RocksView, log_index: u64) -> Result<u64, StorageError> {
     let record =
         view.audit_record(log_index)?.map(|bytes| decode_audit_record(&bytes)).transpose()?;
-    let mut commands = record
-        .iter()
-        .flat_map(|record| record.body.commands())
-        .filter_map(|it| it.command.real_action());
-    Ok(commands
-        .find_map(
-            |it| if let Action::RecordRestore { at_ms, .. } = it { Some(*at_ms) } else { None },
-        )
-        .unwrap_or(0))
+    for executed in record.iter().flat_map(AuditRecord::executed) {
+        if let Event::RestoreRecorded { at_ms, .. } = executed.event {
+            return Ok(at_ms);
+        }
+    }
+    Ok(0)
 }
 
 impl Reports {

@@ -3,92 +3,56 @@
 use std::ops::ControlFlow;
 
 use stampede_api::wire;
-use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::recovery::RecoveryOutcome;
 use stampede_domain::{
-    Action, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, PaymentName,
-    PaymentOutcome, Place,
+    Event, Executed, LedgerTime, LedgerView as _, Order, OrderId, Payment, Place,
 };
-use stampede_storage::audit::AuditRecord;
 use stampede_storage::{PageBudget, RocksView, StorageError};
 
 use crate::limits;
 
-/// A command that took effect.
-pub(super) struct Executed<'a> {
-    pub(super) command: &'a Action,
-    pub(super) outcome: &'a Outcome,
-    pub(super) place: Place,
-    pub(super) at: LedgerTime,
+/// Returns the order that was placed. A recovery places an order when it puts the order back.
+pub(super) fn placed_order(event: Event<'_>) -> Option<OrderId> {
+    match event {
+        Event::OrderPlaced { order, .. } => Some(order),
+        Event::SaleRestored { effects, .. } => effects.placed.map(|_| effects.order),
+        _ => None,
+    }
 }
 
-/// Returns the commands of a record, except those that were refused, replayed or sent by a drill.
-fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
-    record.body.commands().iter().filter_map(|audited| {
-        let command = audited.command.real_action()?;
-        let reply = &audited.reply;
-        let has_effect = !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
-        has_effect.then_some(Executed {
-            command,
-            outcome: &reply.outcome,
-            place: reply.place,
-            at: record.ledger_time,
-        })
-    })
-}
-
-impl Executed<'_> {
-    /// Returns the id of the order that this command placed. A recovery command places an order
-    /// when it puts the order back after a restore.
-    pub(super) fn placed(&self) -> Option<OrderId> {
-        if let Action::PlaceOrder { order, .. } = self.command {
-            return Some(*order);
-        }
-        let Outcome::Recovery(outcome) = self.outcome else { return None };
-        match &**outcome {
-            RecoveryOutcome::Sold(sale) => sale.placed.map(|_| sale.order),
-            RecoveryOutcome::Done | RecoveryOutcome::VoidedAndSettled { .. } => None,
-        }
-    }
-
-    /// The payment that this command recorded, the payment's order, and whether the payment caused
-    /// stamps to be issued.
-    pub(super) fn recorded(&self) -> Option<(&PaymentName, OrderId, bool)> {
-        let (name, order, outcome) = self.outcome.recorded_payment(self.command)?;
-        Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
-    }
-
-    /// If this command can return money or make a refund due, reads the payment concerned from
-    /// `view`.
-    pub(super) fn affected_payment(
-        &self,
-        view: &RocksView,
-    ) -> Result<Option<Payment>, StorageError> {
-        if let Action::VoidOrder { order, .. } = *self.command {
+/// If the command can return money or make a refund due, reads the payment concerned from `view`.
+pub(super) fn affected_payment(
+    view: &RocksView,
+    executed: &Executed<'_>,
+) -> Result<Option<Payment>, StorageError> {
+    match executed.event {
+        Event::OrderVoided { order, .. } => {
             let Some(order) = view.get::<Order>(&order)? else { return Ok(None) };
-            return order.issue().map_or(Ok(None), |issue| view.get::<Payment>(&issue.paid_by));
+            order.issue().map_or(Ok(None), |issue| view.get::<Payment>(&issue.paid_by))
         }
-
-        let description = self.command.describe();
-        match description.effect {
-            Effect::Payment(_) | Effect::ReappliedPayment | Effect::Correction { .. } => Ok(None),
-            _ => description.payment.map_or(Ok(None), |name| payment_ids::find(view, name)),
+        Event::PaymentRecorded { .. } | Event::PaymentReapplied(_) | Event::EntryCorrected(_) => {
+            Ok(None)
         }
+        _ => executed
+            .action
+            .describe()
+            .payment
+            .map_or(Ok(None), |name| payment_ids::find(view, name)),
     }
+}
 
-    /// If this command can void stamps or move money, returns the order concerned.
-    pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
-        // Prefer the order that the audit record names, because a later correction may have changed
-        // the payment in the ledger.
-        if let Action::VoidOrder { order, .. } = *self.command {
-            return Ok(Some(order));
-        }
-        match self.outcome {
-            Outcome::PaymentReversed(reversed) => Ok(Some(reversed.order)),
-            Outcome::EntryCorrected(correction) => Ok(Some(correction.order)),
-            _ => Ok(self.affected_payment(view)?.map(|payment| payment.order)),
-        }
+/// If the command can void stamps or move money, returns the order concerned.
+pub(super) fn affected_order(
+    view: &RocksView,
+    executed: &Executed<'_>,
+) -> Result<Option<OrderId>, StorageError> {
+    // Prefer the order that the audit record names, because a later correction may have changed the
+    // payment in the ledger.
+    match executed.event {
+        Event::OrderVoided { order, .. } => Ok(Some(order)),
+        Event::PaymentReversed(reversed) => Ok(Some(reversed.order)),
+        Event::EntryCorrected(correction) => Ok(Some(correction.order)),
+        _ => Ok(affected_payment(view, executed)?.map(|payment| payment.order)),
     }
 }
 
@@ -129,7 +93,7 @@ pub(super) fn walk_back(
             return Ok(Some((end_of(record.position.index), record.ledger_time)));
         }
         examined += 1 + record.body.commands().len();
-        for command in executed(&record).rev().filter(|command| command.place <= from) {
+        for command in record.executed().rev().filter(|command| command.place <= from) {
             if !budget.spend() || visit(&command)?.is_break() {
                 return Ok(Some((command.place, command.at)));
             }

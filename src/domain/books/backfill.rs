@@ -1,7 +1,7 @@
 //! Backfill of the movements that an earlier release did not measure.
 //!
 //! A replay would measure them, but it needs a second ledger, and takes hours if the ledger is
-//! large. The backfill instead follows the outcomes in the audit trail. From the present ledger it
+//! large. The backfill instead follows the events in the audit trail. From the present ledger it
 //! takes only facts that never change. It keeps a [`Position`] for each payment that a later
 //! command touched.
 //!
@@ -12,17 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::amounts::signed;
-use super::executed::Executed;
-use super::movement::Movement;
+use super::movement::{Movement, MovementKind};
 use super::position::Position;
-use crate::command::Action;
-use crate::decision::Outcome;
+use crate::event::{Event, Executed, Transfer, UsedStamp};
 use crate::ledger::{LedgerView, payment_ids};
 use crate::names::{OrderId, PaymentName, Place, Rupiah, SeriesCode};
 use crate::order::Order;
 use crate::payment::{Correction, Payment, Undone};
-use crate::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
-use crate::refund::command::RefundOutcome;
+use crate::recovery::SaleEffects;
 use crate::series::Series;
 use crate::stamping::Stamping;
 use crate::stamping::reference::stamping_key;
@@ -52,94 +49,81 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
     /// # Errors
     /// The present ledger could not be read.
     pub fn follow(&mut self, executed: &Executed<'_>) -> Result<Option<Movement>, V::Error> {
-        if let Some(position) = executed.new_position() {
+        if let Event::PaymentRecorded { report, outcome } = executed.event {
+            let position = Position::new(
+                &report.name,
+                report.order,
+                report.amount,
+                report.details.fee,
+                outcome,
+            );
             if let Some(serials) = position.serials {
                 self.stock(serials.series).start += u64::from(serials.quantity.get());
             }
             self.keep_if_removed_later(position, executed.place)?;
         }
+        // A stamping reduces the stock only if it took a replacement serial. Any other serial left
+        // the stock when it was sold.
+        if let Event::DocumentStamped(stamp) = executed.event {
+            let mut movement = executed.of_stamp(MovementKind::Replacement, stamp);
+            self.take_stock_below(&mut movement, stamp.series, stamp.number.get() + 1);
+            return Ok(movement.trimmed());
+        }
+
         let Some(kind) = executed.measured_kind() else { return Ok(None) };
         let mut movement = executed.blank(kind);
-        self.follow_stock(&mut movement, executed)?;
-        self.follow_money(&mut movement, executed)?;
+        self.measure(&mut movement, executed.event)?;
         Ok(movement.trimmed())
     }
 
-    fn follow_stock(
-        &mut self,
-        movement: &mut Movement,
-        executed: &Executed<'_>,
-    ) -> Result<(), V::Error> {
-        if let Action::OpenSeries(terms) = executed.command {
-            let first = terms.floor().unwrap_or(terms.first_number().get());
-            self.stocks.insert(terms.code(), first..terms.end_number());
-            movement.series = Some(terms.code());
-            movement.amounts.stock = (terms.end_number() - first).cast_signed();
-        }
-        if let Action::SkipSerials { series, floor } = executed.command {
-            self.take_stock_below(movement, *series, *floor);
-        }
-        // A stamping reduces the stock only if it took a replacement serial. Any other serial left
-        // the stock when it was sold.
-        if let Some((order, series, number)) = executed.stamping() {
-            movement.order = Some(order);
-            self.take_stock_below(movement, series, number.get() + 1);
-        }
-        if let Action::Recovery(command) = executed.command
-            && let RecoveryCommand::RestoreStamping(lost) = &**command
-        {
-            self.restore_stamping(movement, lost)?;
+    fn measure(&mut self, movement: &mut Movement, event: Event<'_>) -> Result<(), V::Error> {
+        match event {
+            Event::SeriesOpened(terms) => {
+                let first = terms.floor().unwrap_or(terms.first_number().get());
+                self.stocks.insert(terms.code(), first..terms.end_number());
+                movement.series = Some(terms.code());
+                movement.amounts.stock = (terms.end_number() - first).cast_signed();
+            }
+            Event::SerialsSkipped { series, gap } => {
+                self.take_stock_below(movement, series, gap.end)
+            }
+            Event::OrderVoided { order, refund } => self.void(movement, order, refund)?,
+            Event::PaymentReversed(reversed) => {
+                self.update(movement, &reversed.payment, |it| it.reverse(&reversed.reversal))?;
+            }
+            Event::EntryCorrected(correction) => self.correct(movement, correction)?,
+            Event::RefundSettled(transfer) => self.settle(movement, transfer)?,
+            Event::TransferFailed(failed) => {
+                self.update(movement, &failed.payment, |it| it.fail_transfer(&failed.failure))?;
+            }
+            Event::SaleRestored { effects, .. } | Event::PaymentReapplied(effects) => {
+                self.restore_sale(movement, effects)?
+            }
+            Event::StampingRestored { stamp, .. } => self.restore_stamping(movement, stamp)?,
+            Event::VoidRestored { order, transfer } => {
+                self.void(movement, order, transfer.amount)?;
+                self.settle(movement, transfer)?;
+            }
+            Event::SeriesStateSet(_)
+            | Event::SerialKeyRotated { .. }
+            | Event::OrderPlaced { .. }
+            | Event::OrderCancelled(_)
+            | Event::OrdersExpired
+            | Event::PolicySet(_)
+            | Event::PaymentRecorded { .. }
+            | Event::EntryAllowed { .. }
+            | Event::RefundStepTaken(_)
+            | Event::RefundPolicySet(_)
+            | Event::DocumentStamped(_)
+            | Event::SealRecorded(_)
+            | Event::PortalUpdated
+            | Event::RestoreRecorded { .. }
+            | Event::RecoveryBegun(_)
+            | Event::TrafficResumed
+            | Event::RecoveryFinished
+            | Event::LeasesSet(_) => {}
         }
         Ok(())
-    }
-
-    fn follow_money(
-        &mut self,
-        movement: &mut Movement,
-        executed: &Executed<'_>,
-    ) -> Result<(), V::Error> {
-        let command = executed.command;
-        match executed.outcome {
-            Outcome::OrderVoided { refund } => {
-                let Some(order) = command.describe().order else { return Ok(()) };
-                self.void(movement, order, *refund)
-            }
-            Outcome::RefundSettled => self.settle(movement, command),
-            Outcome::PaymentReversed(reversed) => {
-                self.update(movement, &reversed.payment, |it| it.reverse(&reversed.reversal))
-            }
-            Outcome::EntryCorrected(correction) => self.correct(movement, correction),
-            Outcome::Refund(outcome) => match &**outcome {
-                RefundOutcome::TransferFailed(failed) => {
-                    self.update(movement, &failed.payment, |it| it.fail_transfer(&failed.failure))
-                }
-                RefundOutcome::Done => Ok(()),
-            },
-            Outcome::Recovery(outcome) => match &**outcome {
-                RecoveryOutcome::Sold(sale) => self.restore_sale(movement, sale),
-                RecoveryOutcome::VoidedAndSettled { order } => {
-                    let Some((_, amount, _)) = command.as_settlement() else { return Ok(()) };
-                    self.void(movement, *order, amount)?;
-                    self.settle(movement, command)
-                }
-                RecoveryOutcome::Done => Ok(()),
-            },
-            Outcome::SeriesOpened
-            | Outcome::OrderPlaced { .. }
-            | Outcome::PaymentRecorded(_)
-            | Outcome::OrderCancelled
-            | Outcome::DocumentStamped { .. }
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SeriesStateSet
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::StampedFromAccount { .. }
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => Ok(()),
-        }
     }
 
     fn void(
@@ -153,8 +137,8 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         self.update(movement, &issue.paid_by, |position| position.void(refund))
     }
 
-    fn settle(&mut self, movement: &mut Movement, command: &Action) -> Result<(), V::Error> {
-        let Some((id, amount, reference)) = command.as_settlement() else { return Ok(()) };
+    fn settle(&mut self, movement: &mut Movement, transfer: Transfer<'_>) -> Result<(), V::Error> {
+        let Transfer { payment: id, amount, reference } = transfer;
         let Some(name) = self.settled_payment(id, amount, movement.place)? else { return Ok(()) };
         self.update(movement, &name, |position| position.settle(amount, reference))
     }
@@ -226,9 +210,9 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
     fn restore_stamping(
         &mut self,
         movement: &mut Movement,
-        lost: &LostStamping,
+        lost: UsedStamp<'_>,
     ) -> Result<(), V::Error> {
-        let key = stamping_key(lost.document, lost.reference);
+        let key = stamping_key(*lost.document, lost.reference.copied());
         let stamping = self.present.get::<Stamping>(&(lost.order, key))?;
         // A receipt that only adds a serial to an existing stamping uses no stamp.
         let is_new = stamping.is_some_and(|stamping| stamping.place == movement.place);

@@ -81,11 +81,11 @@ impl Movement {
             (command, _) = executed_at(reversal.place)?;
         }
 
-        let Some((_, _, reference)) = command.action.as_settlement() else {
+        let Some(transfer) = command.action.as_settlement() else {
             return Ok(Some(at_gateway));
         };
         let is_link = matches!(command.action, Action::Refund(_));
-        Ok(Some(payout(reference, is_link)))
+        Ok(Some(payout(transfer.reference, is_link)))
     }
 }
 

@@ -1,47 +1,26 @@
-//! Derivation of a command's movements from its outcome and its changes.
+//! Derivation of a command's movements from its event and its changes.
 
 use super::amounts::Amounts;
 use super::movement::{Movement, MovementKind};
 use super::position::Position;
-use crate::command::{Action, Command};
-use crate::decision::{Outcome, Reply};
+use crate::event::{Event, Executed, UsedStamp};
 use crate::ledger::{Change, LedgerView};
-use crate::names::{LedgerTime, OrderId, Place, SeriesCode, SettlementReference, StampNumber};
+use crate::names::SettlementReference;
 use crate::payment::{ReversalKind, Undone};
-use crate::refund::command::RefundOutcome;
 use crate::series::Series;
 
-/// A command of the real ledger that was not a replay.
-#[derive(Debug, Clone, Copy)]
-pub struct Executed<'a> {
-    pub(super) command: &'a Action,
-    pub(super) outcome: &'a Outcome,
-    pub(super) place: Place,
-    at: LedgerTime,
-}
-
-impl<'a> Executed<'a> {
-    /// Returns `None` for a replay, and for the command of a drill.
-    pub fn new(command: &'a Command, reply: &'a Reply, at: LedgerTime) -> Option<Self> {
-        let command = command.real_action()?;
-        (!reply.replayed).then_some(Self {
-            command,
-            outcome: &reply.outcome,
-            place: reply.place,
-            at,
-        })
-    }
-
+impl Executed<'_> {
     /// Returns the movement of a payment or a stamping.
     pub fn routine_movement(&self) -> Option<Movement> {
-        if let Some((order, series, _)) = self.stamping() {
-            let mut movement = self.blank(MovementKind::Stamping);
-            movement.order = Some(order);
-            movement.series = Some(series);
+        if let Event::DocumentStamped(stamp) = self.event {
+            let mut movement = self.of_stamp(MovementKind::Stamping, stamp);
             movement.amounts.used = 1;
             return Some(movement);
         }
-        let position = self.new_position()?;
+
+        let Event::PaymentRecorded { report, outcome } = self.event else { return None };
+        let position =
+            Position::new(&report.name, report.order, report.amount, report.details.fee, outcome);
         let mut movement = self.blank(MovementKind::UnappliedPayment);
         movement.amounts = position.amounts();
         movement.order = Some(position.order);
@@ -65,6 +44,10 @@ impl<'a> Executed<'a> {
         before: &V,
         changes: &[Change],
     ) -> Result<Option<Movement>, V::Error> {
+        if let Event::DocumentStamped(stamp) = self.event {
+            return self.replacement(stamp, before, changes);
+        }
+
         let Some(kind) = self.measured_kind() else { return Ok(None) };
         let mut movement = self.blank(kind);
         let mut new_totals = None;
@@ -76,55 +59,76 @@ impl<'a> Executed<'a> {
                 other => name_subject(&mut movement, other),
             }
         }
-        // Skip the totals for a replacement serial. The stamping's routine movement already counts
-        // their change.
-        if kind != MovementKind::Replacement
-            && let Some(totals) = new_totals
-        {
+        if let Some(totals) = new_totals {
             let old = Amounts::from_totals(&before.totals()?);
             movement.amounts = Amounts::from_totals(totals).minus(old);
         }
         if let Some(series) = new_series {
-            let old = before.get::<Series>(&series.code)?;
-            let old = old.as_ref().map(Amounts::from_series).unwrap_or_default();
-            let moved = Amounts::from_series(series).minus(old);
             movement.series = Some(series.code);
-            movement.amounts = movement.amounts.plus(moved);
+            movement.amounts = movement.amounts.plus(moved_in_series(before, series)?);
         }
         Ok(movement.trimmed())
     }
 
-    /// Returns the kind of this command's measured movement, or `None` if it never has one.
+    /// Returns the movement of the replacement serial that a stamping took, if it took one. No
+    /// other stamping changes a series. Its routine movement counts the change of the totals.
+    fn replacement<V: LedgerView>(
+        &self,
+        stamp: UsedStamp<'_>,
+        before: &V,
+        changes: &[Change],
+    ) -> Result<Option<Movement>, V::Error> {
+        for change in changes {
+            if let Change::Series(series) = change {
+                let amounts = moved_in_series(before, series)?;
+                return Ok(Some(Movement {
+                    amounts,
+                    ..self.of_stamp(MovementKind::Replacement, stamp)
+                }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the kind of this command's measured movement, or `None` if it has none besides a
+    /// replacement.
     pub(super) fn measured_kind(&self) -> Option<MovementKind> {
-        Some(match self.outcome {
-            Outcome::SeriesOpened => MovementKind::SeriesOpened,
-            Outcome::OrderVoided { .. } => MovementKind::Void,
-            Outcome::RefundSettled => MovementKind::Payout,
-            Outcome::PaymentReversed(reversed) => match reversed.reversal.kind {
+        Some(match self.event {
+            Event::SeriesOpened(_) => MovementKind::SeriesOpened,
+            Event::SerialsSkipped { .. } => MovementKind::SerialsSkipped,
+            Event::OrderVoided { .. } => MovementKind::Void,
+            Event::PaymentReversed(reversed) => match reversed.reversal.kind {
                 ReversalKind::Refund => MovementKind::GatewayRefund,
                 ReversalKind::Chargeback => MovementKind::Chargeback,
             },
-            Outcome::Refund(_) => MovementKind::FailedTransfer,
-            Outcome::EntryCorrected(correction) => match correction.undone {
+            Event::EntryCorrected(correction) => match correction.undone {
                 Undone::Payment(_) | Undone::Settlement => MovementKind::Correction,
                 Undone::SecondTransfer => MovementKind::GatewayRefund,
             },
-            Outcome::SerialsSkipped(_) => MovementKind::SerialsSkipped,
-            Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
-                MovementKind::Replacement
-            }
-            Outcome::Recovery(_) => MovementKind::Recovery,
-            Outcome::OrderPlaced { .. }
-            | Outcome::PaymentRecorded(_)
-            | Outcome::OrderCancelled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SeriesStateSet
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => return None,
+            Event::RefundSettled(_) => MovementKind::Payout,
+            Event::TransferFailed(_) => MovementKind::FailedTransfer,
+            Event::SaleRestored { .. }
+            | Event::PaymentReapplied(_)
+            | Event::StampingRestored { .. }
+            | Event::VoidRestored { .. } => MovementKind::Recovery,
+            Event::SeriesStateSet(_)
+            | Event::SerialKeyRotated { .. }
+            | Event::OrderPlaced { .. }
+            | Event::OrderCancelled(_)
+            | Event::OrdersExpired
+            | Event::PolicySet(_)
+            | Event::PaymentRecorded { .. }
+            | Event::EntryAllowed { .. }
+            | Event::RefundStepTaken(_)
+            | Event::RefundPolicySet(_)
+            | Event::DocumentStamped(_)
+            | Event::SealRecorded(_)
+            | Event::PortalUpdated
+            | Event::RestoreRecorded { .. }
+            | Event::RecoveryBegun(_)
+            | Event::TrafficResumed
+            | Event::RecoveryFinished
+            | Event::LeasesSet(_) => return None,
         })
     }
 
@@ -142,34 +146,30 @@ impl<'a> Executed<'a> {
         }
     }
 
-    /// Returns the position of the payment that this command recorded, if any.
-    pub(super) fn new_position(&self) -> Option<Position> {
-        let Outcome::PaymentRecorded(outcome) = self.outcome else { return None };
-        let Action::RecordPayment(report) = self.command else { return None };
-        Some(Position::new(&report.name, report.order, report.amount, report.details.fee, outcome))
-    }
-
-    /// For a stamping, returns the order whose stamp was used and the serial on the document.
-    pub(super) fn stamping(&self) -> Option<(OrderId, SeriesCode, StampNumber)> {
-        if let Outcome::StampedFromAccount { order, series, number } = *self.outcome {
-            return Some((order, series, number));
-        }
-        let Outcome::DocumentStamped { series, number } = *self.outcome else { return None };
-        let order = self.command.describe().order?;
-        Some((order, series, number))
+    /// A movement of the stamp's order and series that has no amounts yet.
+    pub(super) fn of_stamp(&self, kind: MovementKind, stamp: UsedStamp<'_>) -> Movement {
+        Movement { order: Some(stamp.order), series: Some(stamp.series), ..self.blank(kind) }
     }
 
     fn reference(&self) -> Option<&SettlementReference> {
-        if let Outcome::PaymentReversed(reversed) = self.outcome {
+        if let Event::PaymentReversed(reversed) = self.event {
             return Some(&reversed.reversal.reference);
         }
-        if let Outcome::Refund(outcome) = self.outcome
-            && let RefundOutcome::TransferFailed(failed) = &**outcome
-        {
+        if let Event::TransferFailed(failed) = self.event {
             return Some(&failed.failure.reference);
         }
-        self.command.as_settlement().map(|(_, _, reference)| reference)
+        let (Event::RefundSettled(transfer) | Event::VoidRestored { transfer, .. }) = self.event
+        else {
+            return None;
+        };
+        Some(transfer.reference)
     }
+}
+
+fn moved_in_series<V: LedgerView>(before: &V, series: &Series) -> Result<Amounts, V::Error> {
+    let old = before.get::<Series>(&series.code)?;
+    let old = old.as_ref().map(Amounts::from_series).unwrap_or_default();
+    Ok(Amounts::from_series(series).minus(old))
 }
 
 /// Notes which payment, order or series a changed record belongs to.

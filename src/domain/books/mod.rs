@@ -10,6 +10,9 @@
 //! - Any other movement is *measured*, as the change of the totals and of a series
 //!   ([`Executed::measured_movement`]). A new rule therefore needs no code here.
 //! - Earlier releases measured nothing, so [`Backfill`] works their movements out afterwards.
+//!
+//! [`Executed::routine_movement`]: crate::Executed::routine_movement
+//! [`Executed::measured_movement`]: crate::Executed::measured_movement
 
 mod amounts;
 mod backfill;
@@ -22,6 +25,5 @@ mod sums;
 pub use amounts::Amounts;
 pub use backfill::Backfill;
 pub use cash::{CashAccount, CashFlow};
-pub use executed::Executed;
 pub use movement::{Movement, MovementKind};
 pub use sums::{Book, Books, Holder, Line, Sum, Sums, match_totals};

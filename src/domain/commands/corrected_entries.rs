@@ -11,6 +11,7 @@ use super::{Step, find_payment};
 use crate::command::Action;
 use crate::decision::{Decision, Refusal};
 use crate::description::Effect;
+use crate::event::Transfer;
 use crate::ledger::payment_ids::without_prefix;
 use crate::ledger::{Change, LedgerView};
 use crate::limits;
@@ -66,7 +67,9 @@ pub(super) fn refusal<V: LedgerView>(
         return payment_refusal(view, &sale.report());
     }
 
-    let Some((name, amount, reference)) = action.as_settlement() else { return Ok(None) };
+    let Some(Transfer { payment: name, amount, reference }) = action.as_settlement() else {
+        return Ok(None);
+    };
     let Some(payment) = find_payment(view, step, name)? else { return Ok(None) };
     let content = EntryContent::Settlement { amount, reference: reference.clone() };
     let is_repeat = corrected_under(view, &payment.name)?.iter().any(|it| it.content == content);

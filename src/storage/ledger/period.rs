@@ -10,8 +10,7 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{
-    Action, Gateway, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, Place, Refund,
-    Reply,
+    Action, Event, Gateway, LedgerTime, LedgerView as _, Order, OrderId, Payment, Place, Refund,
 };
 
 use super::{Page, PageBudget, RocksView, SortedKeys};
@@ -59,12 +58,12 @@ impl RocksView {
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
         let mut page = PageReader::new(self, size);
-        let next = page.walk(period, keys::decode_place(from).ok(), |page, command, reply| {
-            if let Some((name, ..)) = reply.outcome.recorded_payment(command)
+        let next = page.walk(period, keys::decode_place(from).ok(), |page, _, event, place| {
+            if let Some((name, ..)) = event.recorded_payment()
                 && gateway.is_none_or(|gateway| *gateway == name.gateway)
             {
                 // A correction may have removed the payment, and a later one may have its name.
-                let payment = self.get::<Payment>(name)?.filter(|it| it.recorded == reply.place);
+                let payment = self.get::<Payment>(name)?.filter(|it| it.recorded == place);
                 page.payments.extend(payment);
             }
             Ok(())
@@ -99,8 +98,8 @@ impl RocksView {
             let mut names = Vec::new();
             let mut reader = PageReader::new(self, usize::MAX);
             let next =
-                reader.walk(period, keys::decode_place(position).ok(), |_, command, reply| {
-                    if let Some((name, ..)) = reply.outcome.recorded_payment(command) {
+                reader.walk(period, keys::decode_place(position).ok(), |_, _, event, _| {
+                    if let Some((name, ..)) = event.recorded_payment() {
                         names.push(keys::of::<Payment>(name));
                     }
                     Ok(())
@@ -219,7 +218,7 @@ impl<'a> PageReader<'a> {
         &mut self,
         period: &Range<LedgerTime>,
         from: Option<Place>,
-        mut visit: impl FnMut(&mut Self, &Action, &Reply) -> Result<(), StorageError>,
+        mut visit: impl FnMut(&mut Self, &Action, Event<'_>, Place) -> Result<(), StorageError>,
     ) -> Result<Option<Place>, StorageError> {
         let view = self.view;
         let from = match from {
@@ -246,10 +245,8 @@ impl<'a> PageReader<'a> {
                 if !self.spend() {
                     return Ok(Some(place));
                 }
-                let reply = &audited.reply;
-                let has_effect = !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
-                if has_effect && audited.command.drill == view.records().drill {
-                    visit(self, &audited.command.action, reply)?;
+                if let Some(event) = audited.event(view.records().drill) {
+                    visit(self, &audited.command.action, event, place)?;
                 }
             }
         }
@@ -264,8 +261,8 @@ impl<'a> PageReader<'a> {
         mut step: Step,
     ) -> Result<Option<Step>, StorageError> {
         if let Step::Trail { from } = step {
-            let next = self.walk(&query.period, from, |page, command, reply| {
-                page.add_order_of_command(query, command, reply)
+            let next = self.walk(&query.period, from, |page, action, event, _| {
+                page.add_order_of_command(query, action, event)
             })?;
             if next.is_some() {
                 return Ok(Some(Step::Trail { from: next }));
@@ -310,15 +307,15 @@ impl<'a> PageReader<'a> {
     fn add_order_of_command(
         &mut self,
         query: &StatementQuery,
-        command: &Action,
-        reply: &Reply,
+        action: &Action,
+        event: Event<'_>,
     ) -> Result<(), StorageError> {
-        if let Some((name, order, _)) = reply.outcome.recorded_payment(command) {
+        if let Some((name, order, _)) = event.recorded_payment() {
             if name.gateway == query.gateway {
                 self.add_order(order)?;
             }
         } else if query.has_transfers
-            && let Some(name) = command.describe().payment
+            && let Some(name) = action.describe().payment
             && let Some(payment) = payment_ids::find(self.view, name)?
         {
             self.add_order(payment.order)?;

@@ -3,14 +3,12 @@
 use std::ops::Range;
 use std::path::Path;
 
-use stampede_domain::books::{
-    Backfill, Books, Executed, Movement, MovementKind, Sums, match_totals,
-};
+use stampede_domain::books::{Backfill, Books, Movement, MovementKind, Sums, match_totals};
 use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::policy::start_of_day;
 use stampede_domain::{
-    Action, Command, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind, ReversedAmount,
-    Rupiah, apply, clamp_time,
+    Action, Command, Executed, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind,
+    ReversedAmount, Rupiah, apply, clamp_time,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::ledger::MovementQuery;
@@ -38,13 +36,14 @@ pub(super) fn assert_backfill_agrees(log: &[CommittedEntry]) {
         for (offset, command) in (0..).zip(&batch.commands) {
             let place = Place { log_index: entry.position.index, offset };
             let Ok(decision) = apply(&ledger, FeatureLevel::LATEST, place, now, command);
-            let Some(executed) = Executed::new(command, &decision.reply, now) else { continue };
-            let routine = executed.routine_movement();
-            let Ok(measured) = executed.measured_movement(&ledger, &decision.changes);
-            routine.iter().chain(&measured).for_each(|movement| movement.add_to(&mut sums));
+            if let Some(executed) = Executed::new(command, &decision.reply, now) {
+                let routine = executed.routine_movement();
+                let Ok(measured) = executed.measured_movement(&ledger, &decision.changes);
+                routine.iter().chain(&measured).for_each(|movement| movement.add_to(&mut sums));
+                history.push((command, decision.reply, now, measured));
+            }
             decision.changes.into_iter().for_each(|change| ledger.absorb(change));
             assert_eq!(match_totals(&sums, &ledger), Ok(true), "after {command:?}");
-            history.push((command, decision.reply, now, measured));
         }
     }
     let mut backfill = Backfill::new(&ledger);

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use stampede_domain::books::Backfill;
 
 use super::BookKeeper;
-use super::reads::executed;
 use crate::codec::decode_audit_record;
 use crate::ledger::buffer::{BufferView, WriteBuffer};
 use crate::ledger::flush::flush;
@@ -39,7 +38,7 @@ pub(in crate::ledger) fn complete(
         for bytes in view.audit_page(index)? {
             let record = decode_audit_record(&bytes)?;
             let mut movements = Vec::new();
-            for command in executed(&record) {
+            for command in record.executed() {
                 movements.extend(command.routine_movement());
                 movements.extend(backfill.follow(&command)?);
             }

@@ -4,11 +4,10 @@
 
 use std::ops::Range;
 
-use stampede_domain::books::{self, Books, CashFlow, Executed, Movement, MovementKind, Sums};
+use stampede_domain::books::{self, Books, CashFlow, Movement, MovementKind, Sums};
 use stampede_domain::refund::policy::start_of_day;
 use stampede_domain::{Gateway, Place, SeriesCode};
 
-use crate::audit_record::AuditRecord;
 use crate::codec::{decode_audit_record, decode_movement, decode_running_sum};
 use crate::files::rocks;
 use crate::keys::{self, Table};
@@ -105,7 +104,7 @@ impl RocksView {
                     return Ok(MovementPage { movements, next: Some(first_place(index)) });
                 }
                 let record = decode_audit_record(&bytes)?;
-                let routine = executed(&record).filter_map(|command| command.routine_movement());
+                let routine = record.executed().filter_map(|command| command.routine_movement());
                 movements.extend(routine.filter(|movement| query.matches(movement)));
                 examined += 1 + record.body.commands().len();
                 index += 1;
@@ -143,12 +142,6 @@ impl RocksView {
 
 const fn first_place(log_index: u64) -> Place {
     Place { log_index, offset: 0 }
-}
-
-pub(super) fn executed(record: &AuditRecord) -> impl Iterator<Item = Executed<'_>> {
-    let at = record.ledger_time;
-    let commands = record.body.commands().iter();
-    commands.filter_map(move |audited| Executed::new(&audited.command, &audited.reply, at))
 }
 
 /// Returns the sums of all movements before `day`. It takes at most two seeks for each line, from

@@ -15,11 +15,9 @@
 use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
-use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
-    AccountId, Action, Command, Correction, Order, OrderId, Outcome, Payment, PaymentName, Place,
-    Reply, Undone,
+    AccountId, Command, Correction, Event, Order, OrderId, Payment, PaymentName, Place, Reply,
+    Undone,
 };
 
 use crate::codec::Expired;
@@ -110,65 +108,49 @@ impl EventRows {
         reply: &Reply,
         expired: &[Expired],
     ) -> Result<(), StorageError> {
-        let Some(command) = command.real_action().filter(|_| !reply.replayed) else {
-            return Ok(());
-        };
+        let Some(event) = command.event(reply, None) else { return Ok(()) };
 
         let place = reply.place;
-        match &reply.outcome {
-            Outcome::OrdersExpired { .. } => {
+        match event {
+            Event::OrdersExpired => {
                 let own = expired.iter().filter(|(offset, _)| *offset == place.offset);
                 for order in own.flat_map(|(_, orders)| orders) {
                     self.add_event_of_order(*order, place);
                 }
             }
-            Outcome::OrderVoided { .. } | Outcome::OrderCancelled => {
-                if let Some(order) = command.describe().order {
-                    self.add_event_of_order(order, place);
-                }
+            Event::OrderVoided { order, .. } | Event::OrderCancelled(order) => {
+                self.add_event_of_order(order, place)
             }
-            Outcome::PaymentReversed(reversed) => self.add_event_of_order(reversed.order, place),
-            Outcome::EntryCorrected(correction) => self.add_event_of_order(correction.order, place),
-            Outcome::RefundSettled => {
-                if let Some((name, ..)) = command.as_settlement() {
-                    self.add_event_of_payment(records, name, place)?;
-                }
+            Event::PaymentReversed(reversed) => self.add_event_of_order(reversed.order, place),
+            Event::EntryCorrected(correction) => self.add_event_of_order(correction.order, place),
+            Event::TransferFailed(failed) => self.add_event_of_order(failed.order, place),
+            Event::RefundSettled(transfer) => {
+                self.add_event_of_payment(records, transfer.payment, place)?
             }
-            Outcome::Refund(outcome) => match &**outcome {
-                RefundOutcome::TransferFailed(failed) => {
-                    self.add_event_of_order(failed.order, place);
-                }
-                RefundOutcome::Done => self.add_refund_step(records, command, place)?,
-            },
-            Outcome::Recovery(_) if is_lease(command) => {}
-            Outcome::Recovery(_) | Outcome::RestoreRecorded => self.list(EVERY_PORTAL, place),
-            // The first three are added by their records, and the others have no events.
-            Outcome::PaymentRecorded(_)
-            | Outcome::DocumentStamped { .. }
-            | Outcome::StampedFromAccount { .. }
-            | Outcome::SeriesOpened
-            | Outcome::OrderPlaced { .. }
-            | Outcome::PolicySet
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SeriesStateSet
-            | Outcome::SerialKeyRotated
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated
-            | Outcome::Refused(_) => {}
-        }
-        Ok(())
-    }
-
-    fn add_refund_step(
-        &mut self,
-        records: &Records<'_, impl ReadSource>,
-        command: &Action,
-        place: Place,
-    ) -> Result<(), StorageError> {
-        if let Action::Refund(command) = command {
-            self.add_event_of_payment(records, &command.payment, place)?;
-        } else if let Action::SetRefundPolicy(_) = command {
-            self.list(EVERY_PORTAL, place);
+            Event::RefundStepTaken(command) => {
+                self.add_event_of_payment(records, &command.payment, place)?
+            }
+            Event::RefundPolicySet(_)
+            | Event::RestoreRecorded { .. }
+            | Event::RecoveryBegun(_)
+            | Event::TrafficResumed
+            | Event::RecoveryFinished
+            | Event::SaleRestored { .. }
+            | Event::PaymentReapplied(_)
+            | Event::StampingRestored { .. }
+            | Event::VoidRestored { .. } => self.list(EVERY_PORTAL, place),
+            // These are added by their records.
+            Event::PaymentRecorded { .. } | Event::DocumentStamped(_) => {}
+            Event::SeriesOpened(_)
+            | Event::SeriesStateSet(_)
+            | Event::SerialsSkipped { .. }
+            | Event::SerialKeyRotated { .. }
+            | Event::OrderPlaced { .. }
+            | Event::PolicySet(_)
+            | Event::EntryAllowed { .. }
+            | Event::SealRecorded(_)
+            | Event::PortalUpdated
+            | Event::LeasesSet(_) => {}
         }
         Ok(())
     }
@@ -216,10 +198,6 @@ impl EventRows {
             listed.map(move |bit| keys::event_entry(group, word * ENTRIES_PER_WORD + bit))
         })
     }
-}
-
-fn is_lease(command: &Action) -> bool {
-    matches!(command, Action::Recovery(it) if matches!(**it, RecoveryCommand::SetLeases(_)))
 }
 
 /// A cursor over the log entries that may have events for some accounts.

@@ -3,13 +3,12 @@
 //! It derives from the audit trail, because a correction removes a reference from the records. It
 //! lists only commands that took effect in the real ledger, and ignores letter case.
 
-use stampede_domain::{Command, Outcome, Reply};
+use stampede_domain::{Command, Reply};
 
 use crate::keys;
 
 /// Returns the command's key in the index, or `None` if the index does not list the command.
 pub(in crate::ledger) fn reference_key(command: &Command, reply: &Reply) -> Option<Vec<u8>> {
-    let reference = command.real_action()?.describe().reference?;
-    let has_effect = !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
-    has_effect.then(|| keys::reference(reference, reply.place))
+    let reference = command.action.describe().reference?;
+    command.event(reply, None).map(|_| keys::reference(reference, reply.place))
 }
