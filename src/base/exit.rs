@@ -2,8 +2,10 @@
 
 use std::fmt;
 
+use strum::EnumIter;
+
 /// Exit codes, documented in `docs/reference/cli.md`. Scripts depend on the numbers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter)]
 #[repr(u8)]
 pub enum Code {
     Failed = 1,
@@ -36,27 +38,6 @@ pub enum Code {
 }
 
 impl Code {
-    /// Every exit code, for the table in the documentation.
-    pub const ALL: [Self; 17] = [
-        Self::Failed,
-        Self::Usage,
-        Self::Unreachable,
-        Self::Denied,
-        Self::RefusedForSafety,
-        Self::OutcomeUnknown,
-        Self::NotFound,
-        Self::TimedOut,
-        Self::Configuration,
-        Self::Unhealthy,
-        Self::Degraded,
-        Self::VerificationFailed,
-        Self::StorageIo,
-        Self::StorageCorrupt,
-        Self::StorageUnusable,
-        Self::ConsensusStopped,
-        Self::Removed,
-    ];
-
     #[must_use]
     pub const fn number(self) -> u8 {
         self as u8

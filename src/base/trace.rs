@@ -16,6 +16,7 @@ use opentelemetry::propagation::TextMapPropagator as _;
 use opentelemetry::trace::{Status, TraceContextExt as _};
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use parking_lot::Mutex;
+use strum::IntoStaticStr;
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
@@ -46,7 +47,8 @@ pub fn id_in(traceparent: &[u8]) -> Option<String> {
 }
 
 /// What a call is waiting for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Phase {
     /// Authentication, load shedding, the request's body and its validation.
     Admission,
@@ -61,15 +63,8 @@ pub enum Phase {
 }
 
 impl Phase {
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Admission => "admission",
-            Self::Read => "read",
-            Self::Queue => "queue",
-            Self::Forward => "forward",
-            Self::Commit => "commit",
-            Self::Apply => "apply",
-        }
+    fn name(self) -> &'static str {
+        self.into()
     }
 
     const fn kind(self) -> &'static str {

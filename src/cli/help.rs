@@ -261,6 +261,7 @@ mod tests {
 
     use clap::Parser as _;
     use stampede_base::exit::Code;
+    use strum::IntoEnumIterator;
 
     use super::*;
 
@@ -379,7 +380,7 @@ mod tests {
 
     #[test]
     fn help_lists_every_exit_code() {
-        for code in Code::ALL {
+        for code in Code::iter() {
             let is_listed =
                 EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
             assert!(is_listed, "{code:?}");

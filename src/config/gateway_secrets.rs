@@ -7,11 +7,12 @@ use stampede_gateways::endpoint::Endpoint;
 use stampede_gateways::limits::GATEWAY_SECRETS_MAX;
 use stampede_gateways::{Secret, Secrets, SnapKey, StatusClient};
 use stampede_input as input;
+use strum::{EnumIter, IntoEnumIterator};
 
 use crate::{GatewayApi, Gateways};
 
 /// A file that must be the same on all nodes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter)]
 pub enum SecretFile {
     MidtransKeys,
     MidtransSnapKeys,
@@ -20,9 +21,6 @@ pub enum SecretFile {
 }
 
 impl SecretFile {
-    pub const ALL: [Self; 4] =
-        [Self::MidtransKeys, Self::MidtransSnapKeys, Self::XenditTokens, Self::XenditApiKey];
-
     /// The configuration key that names the file.
     pub const fn key(self) -> &'static str {
         match self {
@@ -57,7 +55,7 @@ pub type Digests = BTreeMap<SecretFile, Vec<blake3::Hash>>;
 /// between is then hashed again by the reload that follows.
 pub fn digests(gateways: &Gateways) -> Result<Digests, String> {
     let mut digests = Digests::new();
-    for file in SecretFile::ALL {
+    for file in SecretFile::iter() {
         let text = match file.path(gateways) {
             Some(path) => read_text(file.key(), path)?,
             // A node without an API key leaves refunds to others, and has a problem of its own.

@@ -332,7 +332,7 @@ from_value! {
     Vec<PathBuf>: Value::Paths(paths) => paths.clone();
     Vec<String>: Value::Texts(texts) => texts.clone();
     Vec<MemberAddresses>: Value::Members(members) => members.clone();
-    Profile: Value::Text(text) => Self::named(text);
+    Profile: Value::Text(text) => text.parse().unwrap_or(Self::Local);
     TlsMode: Value::Text(text) => match text.as_str() {
         "accept" => Self::Accept,
         "prefer" => Self::Prefer,

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+use strum::{EnumIter, EnumString, IntoStaticStr, VariantNames};
+
+/// The profiles, shortest timing first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "snake_case")]
 pub enum Profile {
     /// One machine or one rack, with local disks.
     Local,
@@ -20,25 +24,10 @@ pub struct Timing {
     pub election_timeout_max: Duration,
 }
 
-pub(super) const PROFILES: &[&str] =
-    &[Profile::Local.name(), Profile::Zone.name(), Profile::Region.name()];
-
 impl Profile {
-    /// Shortest timing first.
-    pub const ALL: [Self; 3] = [Self::Local, Self::Zone, Self::Region];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Local => "local",
-            Self::Zone => "zone",
-            Self::Region => "region",
-        }
-    }
-
-    /// `name` is one of [`PROFILES`].
-    pub(super) fn named(name: &str) -> Self {
-        Self::ALL.into_iter().find(|profile| profile.name() == name).unwrap_or(Self::Local)
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the profile's timing. The range of the election timeout is several round trips wide,

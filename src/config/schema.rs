@@ -12,9 +12,10 @@ use std::time::Duration;
 
 use bytesize::{GIB, MIB, TIB};
 use stampede_net::security::TlsMode;
+use strum::VariantNames;
 
 use super::layers::{FromValue, Values};
-use super::profile::{PROFILES, Profile};
+use super::profile::Profile;
 use super::security::{ROLES, Roles, TLS_MODES};
 use super::size::Size;
 use super::value::{Kind, LOG_FORMATS, LOG_LEVELS, LogFormat, LogLevel, MemberAddresses};
@@ -182,7 +183,7 @@ sections! {
         /// `local`.
         /// If wrong: if too short, leaders keep changing or none is elected, and `stampede status`
         /// names the profile that fits. If too long, writes pause for longer when a leader hangs.
-        profile: Profile = Kind::Choice { default: "local", among: PROFILES };
+        profile: Profile = Kind::Choice { default: "local", among: Profile::VARIANTS };
         /// Interval between the heartbeats of an idle leader.
         /// If wrong: if too long, followers take a late heartbeat for the leader's failure.
         heartbeat: Duration = millis(30, 1, 10_000);

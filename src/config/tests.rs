@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use strum::IntoEnumIterator;
+
 use super::*;
 
 /// The minimal configuration: only the required keys.
@@ -486,7 +488,7 @@ fn xendit_api_needs_its_key_and_one_safe_way_to_reach_it() {
 #[test]
 fn profile_sets_the_timing_and_explicit_keys_win() {
     assert_eq!(with_flags(&[]).unwrap().config.raft.timing(), Profile::Local.timing());
-    for profile in Profile::ALL {
+    for profile in Profile::iter() {
         let loaded =
             with_flags(&[&format!("raft.profile={}", profile.name().to_uppercase())]).unwrap();
         assert_eq!((loaded.config.raft.timing(), loaded.warnings), (profile.timing(), Vec::new()));
@@ -516,5 +518,5 @@ fn only_the_region_profile_lengthens_fixed_timeouts() {
         )
         .as_secs()
     };
-    assert_eq!(Profile::ALL.map(scaled), [1, 1, 4]);
+    assert_eq!(Profile::iter().map(scaled).collect::<Vec<_>>(), [1, 1, 4]);
 }

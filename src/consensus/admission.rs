@@ -32,6 +32,7 @@
 use stampede_base::metrics::{Counter, Gauge};
 use stampede_domain::portal::PortalName;
 use stampede_domain::{Action, Caller, Command, Role};
+use strum::IntoStaticStr;
 
 use super::fair_share::Shares;
 use crate::limits;
@@ -46,7 +47,8 @@ pub enum Throttle {
 }
 
 /// Priority class of a request, highest first. The lowest class is shed first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum PriorityClass {
     /// Payments and refund settlements, whose money has already moved. Operator commands are in
     /// this class too: they are rare, and a command that opens new stock must not wait behind
@@ -91,12 +93,7 @@ impl PriorityClass {
 
     #[must_use]
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Confirmation => "confirmation",
-            Self::Stamping => "stamping",
-            Self::NewOrder => "new_order",
-            Self::Batch => "batch",
-        }
+        self.into()
     }
 
     /// Queue depth, in commands over all lanes, at which a request of this class is shed.

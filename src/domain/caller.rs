@@ -5,95 +5,79 @@
 
 use std::fmt;
 
+use strum::{EnumIter, EnumString, IntoStaticStr, VariantNames};
+
 use super::level::FeatureLevel;
 use super::names::{AccountId, Gateway, InvalidValue};
 use crate::limits;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, EnumString, IntoStaticStr, VariantNames)]
 pub enum Role {
     /// Sells stamps to its own accounts.
+    #[strum(serialize = "portal")]
     Portal,
     /// Records payments under its own name.
+    #[strum(serialize = "gateway")]
     Gateway,
     /// Checks printed codes.
+    #[strum(serialize = "verifier")]
     Verifier,
     /// Helps buyers, and settles refunds.
+    #[strum(serialize = "clerk")]
     Clerk,
     /// Reads everything but printed codes.
+    #[strum(serialize = "auditor")]
     Auditor,
     /// Runs the cluster.
+    #[strum(serialize = "operator")]
     Operator,
+    #[strum(serialize = "admin")]
     Admin,
     /// Uses drill ledgers, and never the real one.
+    #[strum(serialize = "drill")]
     Drill,
     /// Records the files that it has sealed.
+    #[strum(serialize = "sealer")]
     Sealer,
 }
 
 impl Role {
-    pub const ALL: [Self; 9] = [
-        Self::Portal,
-        Self::Gateway,
-        Self::Verifier,
-        Self::Clerk,
-        Self::Auditor,
-        Self::Operator,
-        Self::Admin,
-        Self::Drill,
-        Self::Sealer,
-    ];
-
     /// The lowest feature level whose log can name the role.
     pub const fn level(self) -> FeatureLevel {
         if matches!(self, Self::Sealer) { FeatureLevel::TWO } else { FeatureLevel::ONE }
     }
 
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Portal => "portal",
-            Self::Gateway => "gateway",
-            Self::Verifier => "verifier",
-            Self::Clerk => "clerk",
-            Self::Auditor => "auditor",
-            Self::Operator => "operator",
-            Self::Admin => "admin",
-            Self::Drill => "drill",
-            Self::Sealer => "sealer",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// # Errors
     /// No role has this name.
     pub fn named(name: &str) -> Result<Self, String> {
-        let unknown = || format!("must be one of {}", Self::ALL.map(Self::name).join(", "));
-        Self::ALL.into_iter().find(|role| role.name() == name).ok_or_else(unknown)
+        name.parse().map_err(|_| format!("must be one of {}", Self::VARIANTS.join(", ")))
     }
 }
 
 /// The proof of a caller's identity.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, IntoStaticStr)]
 pub enum Credential {
+    #[strum(serialize = "certificate")]
     Certificate,
+    #[strum(serialize = "api_key")]
     ApiKey,
     /// Access to a socket on the node's machine.
+    #[strum(serialize = "local_socket")]
     LocalSocket,
     /// A webhook notification that carries the gateway's signature or token.
+    #[strum(serialize = "signed_notice")]
     SignedNotice,
 }
 
 impl Credential {
-    pub const ALL: [Self; 4] =
-        [Self::Certificate, Self::ApiKey, Self::LocalSocket, Self::SignedNotice];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Certificate => "certificate",
-            Self::ApiKey => "api_key",
-            Self::LocalSocket => "local_socket",
-            Self::SignedNotice => "signed_notice",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

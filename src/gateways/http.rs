@@ -203,7 +203,7 @@ async fn drill_webhook<N: LedgerNode>(
     body: Body,
 ) -> Response {
     notes.subject().is_drill = true;
-    let source = Source::ALL.into_iter().find(|it| it.name() == gateway);
+    let source = gateway.parse::<Source>().ok();
     let (Some(drill), Some(source)) = (DrillId::parse(&drill), source) else {
         return StatusCode::NOT_FOUND.into_response();
     };

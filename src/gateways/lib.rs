@@ -50,6 +50,7 @@ use stampede_domain::{
 };
 pub use stampede_input::gateway::Source;
 use stampede_net::errors::Failure;
+use strum::{EnumIter, IntoStaticStr};
 pub use unconfirmed::Unconfirmed;
 
 /// Authenticated notification from a gateway.
@@ -217,7 +218,8 @@ pub struct MidtransSettings {
 pub(crate) const OTHER_GATEWAY: &str = "other";
 
 /// Result of handling a notification.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Outcome {
     Recorded,
     RefundDue,
@@ -237,41 +239,9 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    pub const ALL: [Self; 14] = [
-        Self::Recorded,
-        Self::RefundDue,
-        Self::Replayed,
-        Self::Ignored,
-        Self::Reversed,
-        Self::Unknown,
-        Self::Forged,
-        Self::Malformed,
-        Self::Unusable,
-        Self::Oversized,
-        Self::Conflict,
-        Self::Unavailable,
-        Self::NotConfigured,
-        Self::ReversalRecorded,
-    ];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Recorded => "recorded",
-            Self::RefundDue => "refund_due",
-            Self::Replayed => "replayed",
-            Self::Ignored => "ignored",
-            Self::Reversed => "reversed",
-            Self::Unknown => "unknown",
-            Self::Forged => "forged",
-            Self::Malformed => "malformed",
-            Self::Unusable => "unusable",
-            Self::Oversized => "oversized",
-            Self::Conflict => "conflict",
-            Self::Unavailable => "unavailable",
-            Self::NotConfigured => "not_configured",
-            Self::ReversalRecorded => "reversal_recorded",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

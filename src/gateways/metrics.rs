@@ -5,6 +5,7 @@ use stampede_base::metrics::Counter;
 use stampede_base::metrics::publish::Page;
 use stampede_domain::portal::PortalName;
 use stampede_net::methods::by_portal::{NO_REASON, Table, Verdict, publish_payments};
+use strum::IntoEnumIterator;
 
 use crate::report::Suspects;
 use crate::{OTHER_GATEWAY, Outcome, Source};
@@ -71,8 +72,9 @@ pub fn publish(page: &mut Page, notices: &WebhookMetrics) {
     });
     publish_payments(page, zeros.chain(payments));
 
-    let known =
-        Source::ALL.into_iter().flat_map(|it| Outcome::ALL.map(|outcome| (it.name(), outcome)));
+    let known = Source::ALL
+        .into_iter()
+        .flat_map(|it| Outcome::iter().map(move |outcome| (it.name(), outcome)));
     let all = known.chain([(OTHER_GATEWAY, Outcome::NotConfigured)]).map(|(gateway, outcome)| {
         ([("gateway", gateway), ("outcome", outcome.name())], total(&table, gateway, outcome))
     });

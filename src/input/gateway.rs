@@ -2,13 +2,16 @@
 
 use stampede_domain::OrderId;
 use stampede_domain::payment::method::PaymentMethod;
+use strum::{EnumString, IntoStaticStr};
 
 pub const UUID_CHARS: usize = 36;
 
 /// Payment gateway whose notifications and statements can be read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumString, IntoStaticStr)]
 pub enum Source {
+    #[strum(serialize = "midtrans")]
     Midtrans,
+    #[strum(serialize = "xendit")]
     Xendit,
 }
 
@@ -17,11 +20,8 @@ impl Source {
 
     /// Returns the name used in the URL path and in the ledger's payment names.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Midtrans => "midtrans",
-            Self::Xendit => "xendit",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -86,7 +86,7 @@ fn method_of(words: &[&str]) -> Option<PaymentMethod> {
                 }
                 "qr_code" => PaymentMethod::Qris,
                 "credit_card" | "cards" => PaymentMethod::Card,
-                name => PaymentMethod::named(name)?,
+                name => name.parse().ok()?,
             },
         )
     };

@@ -13,6 +13,7 @@ use stampede_base::metrics::Counter;
 use stampede_domain::invariants::Contradiction;
 pub(crate) use stampede_refunds::survey::RefundSurvey;
 use stampede_storage::{DiskStats, StorageError, StoreStats};
+use strum::{EnumCount, IntoEnumIterator};
 
 /// One sample of the storage statistics.
 #[derive(Debug, Clone, Default)]
@@ -31,7 +32,7 @@ pub struct StorageSample {
 #[derive(Debug, Default)]
 pub struct StorageStatsCache {
     last: ArcSwap<StorageSample>,
-    violations: [Counter; Contradiction::ALL.len()],
+    violations: [Counter; Contradiction::COUNT],
     pub refunds: ArcSwap<RefundSurvey>,
 }
 
@@ -43,7 +44,7 @@ impl StorageStatsCache {
 
     /// Returns, for each kind of contradiction, the number of samples that showed it.
     pub fn violations(&self) -> impl Iterator<Item = (Contradiction, u64)> + '_ {
-        Contradiction::ALL.into_iter().zip(self.violations.iter().map(Counter::get))
+        Contradiction::iter().zip(self.violations.iter().map(Counter::get))
     }
 
     /// Stores a new sample. On an error, the last sample stays and grows stale.
@@ -91,7 +92,7 @@ mod tests {
         let cache = StorageStatsCache::default();
         cache.take(Ok(StorageSample::default()));
         assert_eq!(counted(&cache), []);
-        for found in Contradiction::ALL {
+        for found in Contradiction::iter() {
             cache.take(Ok(StorageSample {
                 contradictions: vec![found],
                 ..StorageSample::default()

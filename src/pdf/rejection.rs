@@ -3,12 +3,13 @@
 use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
+use strum::EnumIter;
 
 /// The remedy for most faults of a file. Any PDF reader can do it.
 pub(super) const PRINT_AGAIN: &str = "open it, print it to a new PDF, and stamp that file";
 
 /// The cause of a refusal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, EnumIter)]
 pub enum RejectionKind {
     NotAPdf,
     Damaged,
@@ -26,20 +27,6 @@ pub enum RejectionKind {
 }
 
 impl RejectionKind {
-    pub const ALL: [Self; 11] = [
-        Self::NotAPdf,
-        Self::Damaged,
-        Self::Encrypted,
-        Self::Certified,
-        Self::FormNotDrawn,
-        Self::TooComplex,
-        Self::IsPreview,
-        Self::AlreadyStamped,
-        Self::EarlierStampBroken,
-        Self::TooManyStamps,
-        Self::PlacementInvalid,
-    ];
-
     /// The error reason in the API.
     pub const fn reason(self) -> &'static str {
         match self {

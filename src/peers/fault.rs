@@ -5,11 +5,13 @@ use std::{fmt, io};
 
 use stampede_net::errors::{Reason, reason_of};
 use stampede_net::security::HandshakeError;
+use strum::IntoStaticStr;
 use tonic::{Code, ConnectError, Status};
 
 use super::rejection::Rejection;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Cause {
     /// The host name does not resolve.
     Dns,
@@ -31,17 +33,8 @@ pub enum Cause {
 impl Cause {
     /// Returns the name in log lines and in the admin API.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Dns => "dns",
-            Self::Refused => "refused",
-            Self::Timeout => "timeout",
-            Self::WrongPeer => "wrong_peer",
-            Self::NoCluster => "no_cluster",
-            Self::SerialKey => "serial_key",
-            Self::Tls => "tls",
-            Self::Network => "network",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     #[must_use]

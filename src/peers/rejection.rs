@@ -4,12 +4,13 @@
 //! Several of them share an error reason, so the error's metadata names the rejection.
 
 use stampede_net::errors::{Failure, Reason};
+use strum::{EnumIter, IntoEnumIterator};
 use tonic::Status;
 use tonic_types::StatusExt;
 
 const METADATA_KEY: &str = "rejection";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter)]
 pub(super) enum Rejection {
     /// The caller has the id of the node that it called.
     SameNode,
@@ -20,8 +21,6 @@ pub(super) enum Rejection {
 }
 
 impl Rejection {
-    const ALL: [Self; 3] = [Self::SameNode, Self::WrongRecipient, Self::NoCluster];
-
     /// Returns the error reason, and the name in the metadata.
     const fn wire_form(self) -> (Reason, &'static str) {
         match self {
@@ -39,7 +38,7 @@ impl Rejection {
     pub(super) fn from_status(status: &Status) -> Option<Self> {
         let info = status.get_details_error_info()?;
         let sent = info.metadata.get(METADATA_KEY)?;
-        Self::ALL.into_iter().find(|rejection| {
+        Self::iter().find(|rejection| {
             let (reason, name) = rejection.wire_form();
             info.reason == reason.name() && sent == name
         })
@@ -52,7 +51,7 @@ mod tests {
 
     #[test]
     fn rejection_is_recognised_by_its_metadata_alone() {
-        for rejection in Rejection::ALL {
+        for rejection in Rejection::iter() {
             let status = rejection.failure("any".to_owned()).status();
             assert_eq!(Rejection::from_status(&status), Some(rejection));
         }

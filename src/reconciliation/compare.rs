@@ -9,6 +9,7 @@ use std::ops::Range;
 use stampede_domain::OrderId;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_input::gateway::{Source, parse_own_order};
+use strum::{EnumCount, EnumIter, IntoStaticStr};
 
 use super::movement::{Movement, Way};
 use super::problem::Problem;
@@ -18,7 +19,8 @@ use super::rows::Rows;
 use super::statement::{Entry, key_of};
 use crate::limits::STATEMENT_TIME_TOLERANCE_MS;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum FindingKind {
     Matches,
     MissingInLedger,
@@ -27,16 +29,8 @@ pub enum FindingKind {
 }
 
 impl FindingKind {
-    pub const ALL: [Self; 4] =
-        [Self::Matches, Self::MissingInLedger, Self::MissingAtGateway, Self::Differs];
-
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Matches => "matches",
-            Self::MissingInLedger => "missing_in_ledger",
-            Self::MissingAtGateway => "missing_at_gateway",
-            Self::Differs => "differs",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

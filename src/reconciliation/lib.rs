@@ -36,6 +36,7 @@ use stampede_input::gateway::{Source, is_reserved_order_id};
 use stampede_input::table::Location;
 use stampede_proto::admin::{CorrectedEntry, StatementScope, manual_entry};
 use stampede_proto::v1::{Payment, RecordPaymentRequest};
+use strum::EnumCount;
 
 pub use self::compare::FindingKind;
 use self::compare::{Finding, Scope};
@@ -184,7 +185,7 @@ impl Intake {
         }
 
         let mut recorded = Recorded::from_payment(payment);
-        let is_notified = Source::ALL.iter().any(|source| source.name() == recorded.gateway)
+        let is_notified = recorded.gateway.parse::<Source>().is_ok()
             && !(payment.method.is_empty() && payment.aliases.is_empty());
         if !is_notified && !self.corrected.is_empty() {
             let key = (payment.order_id.clone(), payment.amount_idr);
@@ -355,7 +356,7 @@ impl Sum {
 /// Sums of the comparisons.
 #[derive(Debug, Default)]
 pub struct Totals {
-    by_kind: [Sum; FindingKind::ALL.len()],
+    by_kind: [Sum; FindingKind::COUNT],
     /// The missing payments that can be recorded safely.
     pub recordable: Sum,
 }

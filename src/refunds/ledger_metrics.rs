@@ -8,6 +8,7 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::{Payer, RefundState};
 use stampede_domain::{LedgerTime, Totals};
 use stampede_storage::{DueTotal, RefundsDue};
+use strum::IntoEnumIterator;
 
 use crate::survey::RefundSurvey;
 
@@ -67,8 +68,8 @@ fn publish_policy(page: &mut Page, totals: &Totals, now: LedgerTime) {
 
 fn publish_sums(page: &mut Page, survey: &RefundSurvey) {
     let amount = |due: DueTotal| u64::try_from(due.amount_idr).unwrap_or(u64::MAX);
-    let states = RefundState::ALL.into_iter().filter(|state| *state != RefundState::Paid);
-    let by_status = states.flat_map(|state| Payer::ALL.map(|payer| (state, payer))).map(
+    let states = RefundState::iter().filter(|state| *state != RefundState::Paid);
+    let by_status = states.flat_map(|state| Payer::iter().map(move |payer| (state, payer))).map(
         |status @ (state, payer)| {
             (
                 [("state", state.name()), ("payer", payer.name())],
@@ -113,7 +114,8 @@ fn publish_times(page: &mut Page, survey: &RefundSurvey, now: LedgerTime) {
         "stampede_oldest_refund_waiting_age_seconds",
         "Survey: age of the oldest refund due that no gateway has accepted and no clerk has \
          parked; 0 if there is none",
-        Payer::ALL.map(|payer| ([("payer", payer.name())], age(survey.waiting_since.get(&payer)))),
+        Payer::iter()
+            .map(|payer| ([("payer", payer.name())], age(survey.waiting_since.get(&payer)))),
     );
     page.gauges(
         "stampede_oldest_refund_attempt_age_seconds",
@@ -128,7 +130,7 @@ fn publish_times(page: &mut Page, survey: &RefundSurvey, now: LedgerTime) {
         "stampede_refund_window_left_seconds",
         "Survey: time until the first refund due of a method can no longer be paid by the \
          gateway's API; NaN if none can",
-        PaymentMethod::ALL.map(|method| ([("method", method.name())], left(method))),
+        PaymentMethod::iter().map(|method| ([("method", method.name())], left(method))),
     );
 }
 

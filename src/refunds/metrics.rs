@@ -3,9 +3,11 @@
 use stampede_base::metrics::publish::Page;
 use stampede_base::metrics::{Counter, Gauge};
 use stampede_input::gateway::Source;
+use strum::{EnumCount, EnumIter, IntoEnumIterator, IntoStaticStr};
 
 /// Result of one HTTP call to a gateway.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum RequestResult {
     Ok,
     /// The gateway declined a request to pay.
@@ -15,19 +17,14 @@ pub(crate) enum RequestResult {
 }
 
 impl RequestResult {
-    pub(crate) const ALL: [Self; 3] = [Self::Ok, Self::Rejected, Self::Failed];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Ok => "ok",
-            Self::Rejected => "rejected",
-            Self::Failed => "failed",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 }
 
 /// A step of an attempt that this node has committed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum AttemptResult {
     Started,
     Resent,
@@ -36,22 +33,15 @@ pub(crate) enum AttemptResult {
 }
 
 impl AttemptResult {
-    pub(crate) const ALL: [Self; 4] = [Self::Started, Self::Resent, Self::Paid, Self::Failed];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Started => "started",
-            Self::Resent => "resent",
-            Self::Paid => "paid",
-            Self::Failed => "failed",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 }
 
 #[derive(Debug, Default)]
 pub struct RefundMetrics {
-    requests: [[Counter; RequestResult::ALL.len()]; Source::ALL.len()],
-    attempts: [[Counter; AttemptResult::ALL.len()]; Source::ALL.len()],
+    requests: [[Counter; RequestResult::COUNT]; Source::ALL.len()],
+    attempts: [[Counter; AttemptResult::COUNT]; Source::ALL.len()],
     unconfigured: [Gauge; Source::ALL.len()],
 }
 
@@ -61,8 +51,8 @@ impl RefundMetrics {
             |source: Source, result: &'static str| [("gateway", source.name()), ("result", result)];
 
         let requests = Source::ALL.into_iter().flat_map(|source| {
-            RequestResult::ALL
-                .map(|it| (labels(source, it.name()), self.requests(source, it).get()))
+            RequestResult::iter()
+                .map(move |it| (labels(source, it.name()), self.requests(source, it).get()))
         });
         page.counters(
             "stampede_refund_gateway_requests_total",
@@ -72,8 +62,8 @@ impl RefundMetrics {
         );
 
         let attempts = Source::ALL.into_iter().flat_map(|source| {
-            AttemptResult::ALL
-                .map(|it| (labels(source, it.name()), self.attempts(source, it).get()))
+            AttemptResult::iter()
+                .map(move |it| (labels(source, it.name()), self.attempts(source, it).get()))
         });
         page.counters(
             "stampede_refund_attempts_total",

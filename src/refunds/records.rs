@@ -138,5 +138,5 @@ impl Records {
 
 /// Returns the payment's gateway, if it is one with a refund API.
 pub(crate) fn source_of(payment: &Payment) -> Option<Source> {
-    Source::ALL.into_iter().find(|source| source.name() == payment.name.gateway.as_str())
+    payment.name.gateway.as_str().parse().ok()
 }

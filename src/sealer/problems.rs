@@ -5,6 +5,7 @@ use stampede_api::rest::problem::Problem;
 use stampede_config::Size;
 use stampede_net::errors::{Failure, Reason};
 use stampede_pdf::{Rejection, RejectionKind};
+use strum::IntoEnumIterator;
 
 use crate::limits::SEALER_CHECK_INTERVAL;
 
@@ -16,7 +17,7 @@ const UNAVAILABLE: &str = "SEALER_UNAVAILABLE";
 pub(super) fn reasons() -> impl Iterator<Item = &'static str> {
     [FILE_TOO_LARGE, RESULT_TOO_LARGE, UNAVAILABLE]
         .into_iter()
-        .chain(RejectionKind::ALL.iter().map(|kind| kind.reason()))
+        .chain(RejectionKind::iter().map(RejectionKind::reason))
 }
 
 /// Returns an error with the effect `none`.

@@ -3,6 +3,7 @@
 use stampede_base::metrics::publish::{Page, US_PER_SECOND, as_f64};
 use stampede_domain::LedgerTime;
 use stampede_domain::access::AccessState;
+use strum::IntoEnumIterator;
 
 use crate::StoreStats;
 use crate::ledger::derived::DerivedData;
@@ -72,7 +73,7 @@ pub fn publish_stores(page: &mut Page, log: &StoreStats, ledger: &StoreStats) {
     page.counters(
         "stampede_storage_derived_data_discarded_total",
         "Times that faulty or missing derived data was discarded, to be built again",
-        DerivedData::ALL.map(|data| ([("data", data.name())], data.discards().get())),
+        DerivedData::iter().map(|data| ([("data", data.name())], data.discards().get())),
     );
     page.counters(
         "stampede_storage_background_errors_total",

@@ -4,6 +4,7 @@
 use std::process::Command;
 
 use stampede_base::exit::Code;
+use strum::IntoEnumIterator;
 
 use crate::PROGRAM;
 use crate::harness::free_port;
@@ -12,7 +13,7 @@ use crate::support::contract::{self, Facts};
 #[test]
 fn released_exit_codes_keep_their_numbers() {
     let mut today: Facts =
-        Code::ALL.iter().map(|code| format!("{code:?} = {}", code.number())).collect();
+        Code::iter().map(|code| format!("{code:?} = {}", code.number())).collect();
     for (case, arguments) in [
         ("success", "version"),
         ("unknown command", "no-such-command"),

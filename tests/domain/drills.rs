@@ -7,6 +7,7 @@ use stampede_domain::{
     Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Outcome,
     Role, Totals,
 };
+use strum::IntoEnumIterator;
 
 use crate::documents::{of_account, seal};
 use crate::money_properties::any_command;
@@ -84,7 +85,7 @@ fn drill_ledgers_need_feature_level_one() {
 
 #[test]
 fn only_a_drill_or_an_admin_writes_to_a_drill_ledger_and_a_drill_to_no_other() {
-    for role in Role::ALL {
+    for role in Role::iter() {
         let caller = Caller::new(role, "any", Credential::Certificate).unwrap();
         let may = |drill| {
             !is_refused(FeatureLevel::LATEST, &open("A24", 0, 9).in_drill(drill).given_by(caller))

@@ -14,6 +14,7 @@ use stampede_domain::{
     Action, Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, Refusal,
     Role,
 };
+use strum::IntoEnumIterator;
 
 use crate::support::{assert_level_too_low, by};
 use crate::tables::Expect::{self, AnswerOf, Done};
@@ -177,7 +178,7 @@ fn only_enabling_ends_the_hold_after_a_restore() {
 #[test]
 fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
     let by = |role, command| by(role, "shop", command);
-    let others = Role::ALL.into_iter().filter(|role| *role != Role::Admin);
+    let others = Role::iter().filter(|role| *role != Role::Admin);
     let denied = others
         .map(|role| by(role, change(2, SetState(Disabled))))
         .chain([by(Role::Admin, record(1, 9, None, None))]);

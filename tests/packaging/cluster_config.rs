@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use stampede_base::exit::Code;
 use stampede_config::{Config, Profile, Sources, load, reference};
+use strum::IntoEnumIterator;
 
 use crate::support::{output_of, printed, stampede};
 
@@ -45,7 +46,7 @@ fn sample_key_is_valid_and_marked_for_development() {
 #[test]
 fn every_exit_code_is_documented() {
     let page = std::fs::read_to_string(folder().join("../docs/reference/cli.md")).unwrap();
-    for code in Code::ALL {
+    for code in Code::iter() {
         assert!(page.contains(&format!("\n| {} | ", code.number())), "{code:?}");
     }
 }

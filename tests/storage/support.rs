@@ -20,6 +20,7 @@ use stampede_storage::{
     LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, Page, RocksLedger,
     RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
 };
+use strum::IntoEnumIterator;
 use tempfile::TempDir;
 
 /// Encodes a log entry without a checksum.
@@ -319,7 +320,7 @@ pub(crate) fn assert_corrupt(result: Result<impl Sized, StorageError>) {
 pub(crate) fn assert_refunds_due_counted(ledger: &RocksLedger) {
     let view = ledger.view();
     let mut expected: BTreeMap<RefundReason, DueTotal> =
-        RefundReason::ALL.map(|reason| (reason, DueTotal::default())).into();
+        RefundReason::iter().map(|reason| (reason, DueTotal::default())).collect();
     for refund in view.refunds_due(None, usize::MAX).unwrap() {
         let due = expected.get_mut(&refund.reason).unwrap();
         due.refunds += 1;

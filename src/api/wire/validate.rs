@@ -137,7 +137,7 @@ pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, Bad
 fn payment_method(name: &str) -> Result<PaymentMethod, BadField> {
     let limit = "must be empty, virtual_account, retail_outlet, qris, gopay, shopeepay, dana, \
                  ovo, linkaja, astrapay, card, kredivo, akulaku or other";
-    PaymentMethod::named(name).ok_or(BadField::new("method", limit))
+    name.parse().map_err(|_| BadField::new("method", limit))
 }
 
 pub(super) const fn reversal_kind(kind: v1::ReversalKind) -> Result<ReversalKind, BadField> {
@@ -576,14 +576,13 @@ pub fn cluster_name(name: &str) -> Result<(), BadField> {
 
 #[cfg(test)]
 mod tests {
+    use strum::IntoEnumIterator;
+
     use super::*;
 
     #[test]
     fn unknown_method_is_answered_with_every_known_one() {
         let message = Failure::from(payment_method("QRIS").unwrap_err()).message;
-        assert!(
-            PaymentMethod::ALL.iter().all(|method| message.contains(method.name())),
-            "{message}"
-        );
+        assert!(PaymentMethod::iter().all(|method| message.contains(method.name())), "{message}");
     }
 }

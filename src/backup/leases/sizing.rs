@@ -152,7 +152,8 @@ mod tests {
             Stock::from_series(&Series { reserved: 20, setting, ..Series::opened(&terms, place) })
         };
 
-        assert_eq!(SeriesState::ALL.map(|state| stock(state).ceiling(50)), [170, 170, 120]);
+        let states = [SeriesState::OnSale, SeriesState::Paused, SeriesState::Closed];
+        assert_eq!(states.map(|state| stock(state).ceiling(50)), [170, 170, 120]);
         let closed = stock(SeriesState::Closed);
         assert_eq!([119, 120].map(|ceiling| closed.is_short(ceiling, 50)), [true, false]);
     }

@@ -16,6 +16,7 @@ use stampede_proto::v1::{
     CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome,
     PlaceOrderRequest, ReadConsistency, RecordPaymentRequest, SerialRange,
 };
+use strum::IntoEnumIterator;
 use uuid::Uuid;
 
 use super::approve::{self, ApproveArgs};
@@ -111,7 +112,7 @@ pub(crate) struct PayArgs {
     #[arg(long)]
     payment_id: Option<String>,
     /// How the buyer paid, which decides whether the gateway can refund it
-    #[arg(long, ignore_case = true, value_parser = PossibleValuesParser::new(PaymentMethod::ALL.map(PaymentMethod::name)))]
+    #[arg(long, ignore_case = true, value_parser = PossibleValuesParser::new(PaymentMethod::iter().map(PaymentMethod::name)))]
     method: Option<String>,
     /// Do not ask before recording money that issues no stamps
     #[arg(long)]

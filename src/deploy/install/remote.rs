@@ -8,6 +8,7 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use stampede_base::exit::{Code, Failure};
 use stampede_client::note;
+use strum::IntoEnumIterator;
 use uuid::Uuid;
 
 use super::bundle::Service;
@@ -183,7 +184,7 @@ fn check(host: Option<&str>, action: &str, status: ExitStatus) -> Result<(), Fai
         return Err(Failure::new(Code::Unreachable, format!("ssh cannot reach {host}"), next));
     }
 
-    let code = Code::ALL.into_iter().find(|code| status.code() == Some(code.number().into()));
+    let code = Code::iter().find(|code| status.code() == Some(code.number().into()));
     let next = "correct the cause that is shown above, and run the installer again";
     Err(Failure::new(code.unwrap_or(Code::Failed), format!("{action} failed on {host}"), next))
 }

@@ -1,5 +1,7 @@
 //! Movements: the records behind the figures of the books.
 
+use strum::FromRepr;
+
 use super::amounts::Amounts;
 use crate::names::{LedgerTime, OrderId, PaymentName, Place, SeriesCode, SettlementReference};
 
@@ -34,7 +36,7 @@ impl Movement {
 
 /// The kind of a movement. The numbers are stored on disk. They equal the numbers of
 /// `stampede.admin.v1.MovementKind`, which describes each kind.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, FromRepr)]
 #[repr(u8)]
 pub enum MovementKind {
     SeriesOpened = 1,
@@ -53,24 +55,8 @@ pub enum MovementKind {
 }
 
 impl MovementKind {
-    const ALL: [Self; 13] = [
-        Self::SeriesOpened,
-        Self::Sale,
-        Self::UnappliedPayment,
-        Self::Stamping,
-        Self::Void,
-        Self::Payout,
-        Self::GatewayRefund,
-        Self::Chargeback,
-        Self::FailedTransfer,
-        Self::Correction,
-        Self::SerialsSkipped,
-        Self::Replacement,
-        Self::Recovery,
-    ];
-
     pub fn from_number(number: i32) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| *kind as i32 == number)
+        u8::try_from(number).ok().and_then(Self::from_repr)
     }
 
     /// Whether a movement of this kind can be derived from its audit record alone.

@@ -1,11 +1,14 @@
 //! Consistency checks on the stored totals alone. They read no orders or payments, so they are
 //! cheap enough to run repeatedly on a live node. The other predicates need every record.
 
+use strum::{EnumCount, EnumIter, IntoEnumIterator, IntoStaticStr};
+
 use crate::series::Series;
 use crate::totals::Totals;
 
 /// Sums that cannot all be right.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Contradiction {
     /// received + lost = issued value + fees + held + refund due + refunded + reversed.
     Money,
@@ -16,15 +19,9 @@ pub enum Contradiction {
 }
 
 impl Contradiction {
-    pub const ALL: [Self; 3] = [Self::Money, Self::IssuedWithoutPayment, Self::Stock];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Money => "money",
-            Self::IssuedWithoutPayment => "issued_without_payment",
-            Self::Stock => "stock",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     fn is_in(self, totals: &Totals, series: &[Series]) -> bool {
@@ -69,7 +66,7 @@ impl Contradiction {
 /// `series` must be all series, from the same state as `totals`.
 #[must_use]
 pub fn contradictions(totals: &Totals, series: &[Series]) -> Vec<Contradiction> {
-    Contradiction::ALL.into_iter().filter(|one| one.is_in(totals, series)).collect()
+    Contradiction::iter().filter(|one| one.is_in(totals, series)).collect()
 }
 
 #[cfg(test)]

@@ -3,26 +3,43 @@
 //! No ledger rule reads the table, so it can follow the gateways without a new feature level. The
 //! gateway has the last word: a refund that it rejects waits for a destination or a clerk.
 
+use strum::{EnumIter, EnumString, IntoStaticStr};
+
 use crate::names::{Gateway, LedgerTime};
 
 /// How a buyer paid.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, EnumString, IntoStaticStr,
+)]
 pub enum PaymentMethod {
     /// Any bank transfer to a virtual account, also a bill payment.
+    #[strum(serialize = "virtual_account")]
     VirtualAccount,
     /// Cash at a shop, such as Alfamart or Indomaret.
+    #[strum(serialize = "retail_outlet")]
     RetailOutlet,
+    #[strum(serialize = "qris")]
     Qris,
+    #[strum(serialize = "gopay")]
     Gopay,
+    #[strum(serialize = "shopeepay")]
     Shopeepay,
+    #[strum(serialize = "dana")]
     Dana,
+    #[strum(serialize = "ovo")]
     Ovo,
+    #[strum(serialize = "linkaja")]
     Linkaja,
+    #[strum(serialize = "astrapay")]
     Astrapay,
+    #[strum(serialize = "card")]
     Card,
+    #[strum(serialize = "kredivo")]
     Kredivo,
+    #[strum(serialize = "akulaku")]
     Akulaku,
     /// The gateway named a method that is none of these.
+    #[strum(serialize = "other")]
     Other,
 }
 
@@ -38,47 +55,11 @@ pub enum RefundSupport {
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 impl PaymentMethod {
-    /// In the order of the variants.
-    pub const ALL: [Self; 13] = [
-        Self::VirtualAccount,
-        Self::RetailOutlet,
-        Self::Qris,
-        Self::Gopay,
-        Self::Shopeepay,
-        Self::Dana,
-        Self::Ovo,
-        Self::Linkaja,
-        Self::Astrapay,
-        Self::Card,
-        Self::Kredivo,
-        Self::Akulaku,
-        Self::Other,
-    ];
-
     /// Returns the name, which must never change: it is stored, and appears in metrics and on the
     /// wire.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::VirtualAccount => "virtual_account",
-            Self::RetailOutlet => "retail_outlet",
-            Self::Qris => "qris",
-            Self::Gopay => "gopay",
-            Self::Shopeepay => "shopeepay",
-            Self::Dana => "dana",
-            Self::Ovo => "ovo",
-            Self::Linkaja => "linkaja",
-            Self::Astrapay => "astrapay",
-            Self::Card => "card",
-            Self::Kredivo => "kredivo",
-            Self::Akulaku => "akulaku",
-            Self::Other => "other",
-        }
-    }
-
-    #[must_use]
-    pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|method| method.name() == name)
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     #[must_use]

@@ -1,28 +1,27 @@
 //! The state of a series: whether it takes new orders.
 
+use strum::{EnumIter, IntoStaticStr};
+
 use crate::names::{Place, SeriesCode};
 
 /// A series that is paused or closed is *stopped*: it sells only what it has already reserved.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, IntoStaticStr)]
 pub enum SeriesState {
+    #[strum(serialize = "on_sale")]
     OnSale,
     /// The series keeps its free stamps, and can be put on sale again.
+    #[strum(serialize = "paused")]
     Paused,
     /// Final: the stamps that are not reserved are never issued.
+    #[strum(serialize = "closed")]
     Closed,
 }
 
 impl SeriesState {
-    pub const ALL: [Self; 3] = [Self::OnSale, Self::Paused, Self::Closed];
-
     /// The stable name in metrics, audit exports and output.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::OnSale => "on_sale",
-            Self::Paused => "paused",
-            Self::Closed => "closed",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

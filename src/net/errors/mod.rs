@@ -18,6 +18,7 @@ use std::time::Duration;
 use stampede_base::planted::Bug;
 use stampede_domain::Refusal;
 use stampede_proto::v1;
+use strum::IntoStaticStr;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
@@ -31,7 +32,8 @@ pub const ERROR_DOMAIN: &str = "stampede";
 pub(crate) const REASON_KEY: &str = "stampede-reason";
 
 /// Effect that a failed call may have had.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Effect {
     /// The call had no effect and never will.
     None,
@@ -44,12 +46,8 @@ pub enum Effect {
 impl Effect {
     /// Returns the value of the `effect` metadata key.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::None => "none",
-            Self::Retry => "retry",
-            Self::Unknown => "unknown",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

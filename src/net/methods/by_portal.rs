@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use stampede_base::metrics::publish::Page;
 use stampede_domain::Refusal;
 use stampede_domain::portal::PortalName;
+use strum::IntoStaticStr;
 
 use crate::crowd::Crowd;
 use crate::errors::Reason;
@@ -42,7 +43,8 @@ pub enum Step {
 }
 
 /// What became of an order or a payment, from the buyer's point of view.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Verdict {
     Accepted,
     Paid,
@@ -57,17 +59,8 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Accepted => "accepted",
-            Self::Paid => "paid",
-            Self::Repeated => "repeated",
-            Self::Ignored => "ignored",
-            Self::RefundDue => "refund_due",
-            Self::Refused => "refused",
-            Self::BuyerMistake => "buyer_mistake",
-            Self::Forged => "forged",
-        }
+    fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use protox::prost_reflect::DescriptorPool;
 use stampede_domain::Role;
+use strum::IntoEnumIterator;
 
 use super::{Allowed, CallKind, Method, Port, Streams, all};
 
@@ -114,9 +115,7 @@ fn generated_recording_rules_count_every_write() {
 #[test]
 fn generated_table_lists_the_methods_of_each_role() {
     assert_current("docs/operate/security.md", |line| {
-        let role = Role::ALL
-            .into_iter()
-            .find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
+        let role = Role::iter().find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
         let needs_role = |method: &&Method| matches!(method.allowed, Allowed::Roles(roles) if roles.contains(&role));
         let [client, admin] = [Port::Client, Port::Admin].map(|port| {
             let methods = all()

@@ -7,12 +7,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use stampede_base::metrics::Counter;
 use stampede_base::metrics::publish::Page;
+use strum::{EnumCount, EnumIter, IntoEnumIterator, IntoStaticStr};
 
 use crate::errors::repeats::Repeats;
 use crate::errors::{Failure, Reason};
 use crate::limits::DENIALS_LEFT_OUT_DELAY;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Denial {
     Handshake,
     TlsRequired,
@@ -21,23 +23,15 @@ pub enum Denial {
 }
 
 impl Denial {
-    pub const ALL: [Self; 4] =
-        [Self::Handshake, Self::TlsRequired, Self::CredentialsInvalid, Self::NotPermitted];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Handshake => "handshake",
-            Self::TlsRequired => "tls_required",
-            Self::CredentialsInvalid => "credentials_invalid",
-            Self::NotPermitted => "not_permitted",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
 #[derive(Debug, Default)]
 pub struct Denials {
-    counts: [Counter; Denial::ALL.len()],
+    counts: [Counter; Denial::COUNT],
     /// Calls that were served although they would be denied if TLS and roles were required.
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
@@ -120,7 +114,7 @@ pub fn publish_denials(page: &mut Page, denials: &Denials) {
     page.counters(
         "stampede_access_denied_total",
         "Calls that were denied, and TLS handshakes that failed",
-        Denial::ALL.map(|denial| ([("reason", denial.name())], denials.count(denial))),
+        Denial::iter().map(|denial| ([("reason", denial.name())], denials.count(denial))),
     );
     page.counter(
         "stampede_unprotected_calls_total",

@@ -20,6 +20,7 @@ use stampede_net::security::{
     format_time,
 };
 use stampede_peers::{ClusterNode, node_keys};
+use strum::IntoEnumIterator;
 use tokio::net::{TcpListener, UnixListener};
 
 use super::join::advertised_addresses;
@@ -140,7 +141,7 @@ impl Protection {
     /// Reads the files, and reloads them for as long as the runtime lives.
     pub(super) fn watch(config: &Config) -> Result<Self, Failure> {
         let gateways = config.gateways.clone();
-        let secret_files = SecretFile::ALL.into_iter().filter_map(|file| file.path(&gateways));
+        let secret_files = SecretFile::iter().filter_map(|file| file.path(&gateways));
         let secret_files = Files::new(secret_files.map(PathBuf::from));
         let in_folder = |folder: &Option<PathBuf>| {
             folder.clone().map(|at| (Files::new(tls_dir::FILES.map(|name| at.join(name))), at))

@@ -59,7 +59,7 @@ impl Prober {
             }
         };
 
-        let endpoint = match Source::ALL.into_iter().find(|source| source.name() == gateway)? {
+        let endpoint = match gateway.parse().ok()? {
             Source::Midtrans => self.midtrans.as_ref()?,
             Source::Xendit => self.xendit.as_ref()?,
         };

@@ -5,6 +5,7 @@ use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_domain::SeriesState;
 use stampede_domain::recovery::Recovery;
 use stampede_refunds::ledger_metrics::publish_due;
+use strum::IntoEnumIterator;
 
 use super::LedgerStats;
 
@@ -134,7 +135,7 @@ fn publish_money(page: &mut Page, stats: &LedgerStats) {
 fn publish_series(page: &mut Page, stats: &LedgerStats) {
     let all = || stats.series.iter().map(|series| ([("series", series.code.as_str())], series));
     let states = stats.series.iter().flat_map(|series| {
-        SeriesState::ALL.map(|state| {
+        SeriesState::iter().map(move |state| {
             let labels = [("series", series.code.as_str()), ("state", state.name())];
             (labels, series.state() == state)
         })

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use stampede_base::metrics::publish::Page;
 use stampede_config::gateway_secrets::SecretFile;
+use strum::IntoEnumIterator;
 
 use crate::peer_watch::Findings;
 
@@ -25,7 +26,7 @@ pub(super) fn publish_timing(page: &mut Page, peers: &[(u64, String)], findings:
 
 pub(super) fn publish_secrets(page: &mut Page, findings: &Findings) {
     let mut by_gateway = BTreeMap::<String, bool>::new();
-    for file in SecretFile::ALL {
+    for file in SecretFile::iter() {
         let differs = findings.secret_differences.iter().any(|difference| difference.file == file);
         *by_gateway.entry(file.gateway().to_lowercase()).or_default() |= differs;
     }

@@ -6,9 +6,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use arc_swap::ArcSwap;
 use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_net::security::{Denials, HttpsCertificate, Tls, Validity};
+use strum::{EnumCount, EnumIter, IntoEnumIterator, IntoStaticStr};
 
 /// Files that a node reloads together.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum Reloaded {
     GatewaySecrets,
     NodeCertificates,
@@ -16,15 +18,9 @@ pub(crate) enum Reloaded {
 }
 
 impl Reloaded {
-    const ALL: [Self; 3] = [Self::GatewaySecrets, Self::NodeCertificates, Self::WebhookCertificate];
-
     #[must_use]
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::GatewaySecrets => "gateway_secrets",
-            Self::NodeCertificates => "node_certificates",
-            Self::WebhookCertificate => "webhook_certificate",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -34,7 +30,7 @@ pub struct SecurityStats {
     pub node: Option<Tls>,
     pub webhook: Option<Arc<ArcSwap<HttpsCertificate>>>,
     pub denials: Arc<Denials>,
-    failing: [AtomicBool; Reloaded::ALL.len()],
+    failing: [AtomicBool; Reloaded::COUNT],
 }
 
 impl SecurityStats {
@@ -79,7 +75,7 @@ pub(super) fn publish(page: &mut Page, stats: &SecurityStats) {
     page.gauges(
         "stampede_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
-        Reloaded::ALL.map(|files| {
+        Reloaded::iter().map(|files| {
             ([("files", files.name())], stats.is_reload_failing(files).load(Ordering::Relaxed))
         }),
     );

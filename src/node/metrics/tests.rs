@@ -10,6 +10,7 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::{Payer, RefundState};
 use stampede_storage::DueTotal;
 use stampede_storage::proto::{Fork, Repair, RepairCause};
+use strum::IntoEnumIterator;
 
 use super::*;
 use crate::readiness::tests::{healthy, in_repair};
@@ -67,9 +68,7 @@ impl Observed for Fresh {
         use stampede_domain::{Caller, Credential, Role};
         let mut access = AccessState::default();
         for (number, role) in (0..).zip(
-            Role::ALL
-                .into_iter()
-                .filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty())),
+            Role::iter().filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty())),
         ) {
             let holder = Caller::new(role, "any", Credential::ApiKey).unwrap();
             let key = CreateExpiringKey {

@@ -12,6 +12,7 @@ use stampede_consensus::proto::SecretFingerprints;
 use stampede_domain::KeyCheck;
 use stampede_domain::serial_keys::KeyRing;
 use stampede_health::gateways::Difference;
+use strum::IntoEnumIterator;
 
 /// BLAKE3 `derive_key` context of the fingerprints' key.
 const KEY_CONTEXT: &str = "stampede gateway secret fingerprints v1";
@@ -50,7 +51,7 @@ impl Fingerprinter {
 
 /// Returns the files in which the nodes differ. `reports` has each node's fingerprints.
 pub(super) fn compare(reports: &BTreeMap<u64, Vec<SecretFingerprints>>) -> Vec<Difference> {
-    SecretFile::ALL.into_iter().filter_map(|file| compare_file(file, reports)).collect()
+    SecretFile::iter().filter_map(|file| compare_file(file, reports)).collect()
 }
 
 fn compare_file(

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use stampede_base::metrics::Histogram;
 use stampede_config::{Profile, Timing};
+use strum::IntoEnumIterator;
 
 use crate::limits::{TIMING_SAMPLES_MIN, TIMING_WINDOW};
 
@@ -100,20 +101,19 @@ impl Delays {
                 ms(self.sync)
             )
         };
-        let next =
-            match Profile::ALL.into_iter().find(|profile| self.usage(&profile.timing()) <= 1.0) {
-                Some(profile) => format!(
-                    "set raft.profile = \"{}\" on all nodes, remove shorter timing keys from \
-                     [raft], and restart the nodes",
-                    profile.name()
-                ),
-                None => format!(
-                    "no raft.profile allows for this: repair the network or the disk, or on all \
-                     nodes raise raft.heartbeat above {} and the election timeouts above {}",
-                    ms(heartbeat),
-                    ms(election.max(2 * heartbeat))
-                ),
-            };
+        let next = match Profile::iter().find(|profile| self.usage(&profile.timing()) <= 1.0) {
+            Some(profile) => format!(
+                "set raft.profile = \"{}\" on all nodes, remove shorter timing keys from \
+                 [raft], and restart the nodes",
+                profile.name()
+            ),
+            None => format!(
+                "no raft.profile allows for this: repair the network or the disk, or on all \
+                 nodes raise raft.heartbeat above {} and the election timeouts above {}",
+                ms(heartbeat),
+                ms(election.max(2 * heartbeat))
+            ),
+        };
         Some((description, next))
     }
 }

@@ -4,6 +4,7 @@
 use stampede_domain::RefundReason;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_input::table::{Cell, Column, Table, word};
+use strum::IntoEnumIterator;
 
 pub(super) const STATUS: Column =
     Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
@@ -148,7 +149,7 @@ pub(super) fn read(table: &Table, is_all_paid: bool) -> Result<Status, String> {
 /// says nothing about this transfer.
 fn is_from_refund_list(Cell { heading, text, .. }: &Cell<'_>) -> bool {
     match *heading {
-        "reason" => RefundReason::ALL.iter().any(|reason| reason.name() == text),
+        "reason" => RefundReason::iter().any(|reason| reason.name() == text),
         "obstacle" => Obstacle::named(text).is_some(),
         "state" => text == "bounced",
         "accountid" => true,

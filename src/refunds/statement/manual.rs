@@ -4,6 +4,7 @@ use stampede_domain::payment::method::{PaymentMethod, RefundSupport};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::{Gateway, LedgerTime};
 use stampede_testkit::manual::assert_table_is_current;
+use strum::IntoEnumIterator;
 
 use super::ErrorClass;
 
@@ -61,7 +62,7 @@ fn window_cell(method: PaymentMethod, gateway: &str) -> String {
 
 #[test]
 fn generated_table_of_methods_is_current() {
-    let entries = PaymentMethod::ALL.map(|method| {
+    let entries = PaymentMethod::iter().map(|method| {
         let cells = ["midtrans", "xendit"].map(|gateway| window_cell(method, gateway));
         (format!("`{}`", method.name()), cells.join(" | "))
     });

@@ -5,6 +5,7 @@ use stampede_domain::access::certificates::SeenCertificate;
 use stampede_domain::access::life_cycle::{LifeCycles, RevokedName};
 use stampede_domain::access::{AccessState, ApiKey, KeyId, PublicKeyHash, RevokedCertificate};
 use stampede_domain::{Caller, Credential, LedgerTime, Role};
+use strum::IntoEnumIterator;
 
 use super::{checked, corrupt, fixed_bytes, node_keys, required};
 use crate::{StorageError, proto};
@@ -52,9 +53,8 @@ pub(super) fn caller_to_proto(caller: &Caller) -> proto::Caller {
 }
 
 pub(super) fn caller_from_proto(caller: &proto::Caller) -> Result<Caller, StorageError> {
-    let role = Role::ALL.into_iter().find(|role| role_to_proto(*role) == caller.role());
-    let credential = Credential::ALL
-        .into_iter()
+    let role = Role::iter().find(|role| role_to_proto(*role) == caller.role());
+    let credential = Credential::iter()
         .find(|credential| credential_to_proto(*credential) == caller.credential());
     let (Some(role), Some(credential)) = (role, credential) else {
         return Err(corrupt(

@@ -107,8 +107,8 @@ pub(super) fn method_name(method: Option<PaymentMethod>) -> &'static str {
 }
 
 pub(super) fn method(what: &str, name: &str) -> Result<Option<PaymentMethod>, StorageError> {
-    let unknown = || corrupt(what, format_args!("method {name:?} is unknown"));
-    (!name.is_empty()).then(|| PaymentMethod::named(name).ok_or_else(unknown)).transpose()
+    let unknown = |_| corrupt(what, format_args!("method {name:?} is unknown"));
+    (!name.is_empty()).then(|| name.parse().map_err(unknown)).transpose()
 }
 
 pub(super) fn failure_to_proto(failure: &FailedTransfer) -> proto::FailedTransfer {

@@ -147,11 +147,7 @@ fn attempt_from_proto(attempt: &proto::Attempt) -> Result<Attempt, StorageError>
         number: attempt.number,
         channel: Channel::from_link(attempt.link),
         amount: paid_amount(what, attempt.amount_idr)?,
-        state: required(
-            what,
-            "a known state",
-            AttemptState::ALL.into_iter().find(|state| state.name() == attempt.state),
-        )?,
+        state: required(what, "a known state", attempt.state.parse::<AttemptState>().ok())?,
         started: place(what, "started", attempt.started)?,
         started_at: LedgerTime(attempt.started_at_ms),
         sends: attempt.sends,

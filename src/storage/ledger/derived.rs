@@ -9,6 +9,7 @@ use std::sync::{Arc, LazyLock};
 
 use stampede_base::metrics::Counter;
 use stampede_base::planted;
+use strum::{EnumCount, EnumIter, IntoStaticStr};
 
 use crate::StorageError;
 
@@ -43,7 +44,8 @@ pub fn is_lost_copy(error: &StorageError) -> bool {
         && !planted::disables_repair()
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, EnumCount, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(crate) enum DerivedData {
     Books,
     Indexes,
@@ -52,17 +54,11 @@ pub(crate) enum DerivedData {
 
 /// How often each kind of data was discarded. The counters are global, because data may be
 /// discarded while a ledger is still opening.
-static DISCARDS: LazyLock<[Counter; DerivedData::ALL.len()]> = LazyLock::new(Default::default);
+static DISCARDS: LazyLock<[Counter; DerivedData::COUNT]> = LazyLock::new(Default::default);
 
 impl DerivedData {
-    pub(crate) const ALL: [Self; 3] = [Self::Books, Self::Indexes, Self::Snapshot];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Books => "books",
-            Self::Indexes => "indexes",
-            Self::Snapshot => "snapshot",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 
     pub(crate) fn discards(self) -> &'static Counter {

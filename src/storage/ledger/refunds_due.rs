@@ -5,6 +5,7 @@
 //! when a ledger is opened or installed.
 
 use stampede_domain::{Refund, RefundReason};
+use strum::{EnumCount, IntoEnumIterator};
 
 use super::source::{ReadSource, Records};
 use super::view::{Watermarks, refunds_due};
@@ -12,7 +13,7 @@ use crate::{StorageError, limits};
 
 /// The refunds due as of one log index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct RefundsDue([DueTotal; RefundReason::ALL.len()]);
+pub struct RefundsDue([DueTotal; RefundReason::COUNT]);
 
 /// The refunds due for one reason.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -60,6 +61,6 @@ impl RefundsDue {
 
     /// Yields every reason, including those with nothing due.
     pub fn by_reason(&self) -> impl Iterator<Item = (RefundReason, DueTotal)> + '_ {
-        RefundReason::ALL.into_iter().zip(self.0)
+        RefundReason::iter().zip(self.0)
     }
 }

@@ -9,6 +9,7 @@ use stampede_domain::Role;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{ListAccountOrdersRequest, ListAccountOrdersResponse};
 use stampede_test_support::block_on;
+use strum::IntoEnumIterator;
 use tonic::transport::Endpoint;
 use tonic::{Code, Status};
 
@@ -91,7 +92,7 @@ fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
                 .unwrap()
                 .contains(&format!("`{}`", path.rsplit('/').next().unwrap()))
     };
-    for role in Role::ALL {
+    for role in Role::iter() {
         let folder = ca.client(role.name(), "any");
         for (address, paths) in &ports {
             for (path, code) in paths.iter().zip(codes(&folder, address, paths)) {

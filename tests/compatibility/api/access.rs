@@ -4,12 +4,13 @@
 use stampede_domain::Role;
 use stampede_net::errors::Reason;
 use stampede_net::methods::{self, Allowed};
+use strum::IntoEnumIterator;
 
 use crate::support::contract::{self, Facts};
 
 /// A method may be opened to more callers, so each caller is a fact of its own.
 fn callers(allowed: Allowed) -> Vec<&'static str> {
-    let roles = Role::ALL.into_iter().filter(|role| allowed.includes(*role)).map(Role::name);
+    let roles = Role::iter().filter(|role| allowed.includes(*role)).map(Role::name);
     let others: &[_] = match allowed {
         Allowed::Anyone => &["without credentials", "without TLS"],
         Allowed::Public => &["without credentials"],

@@ -17,6 +17,7 @@ use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede_storage::codec::Encoding;
 use stampede_storage::digest::EncodedRecord;
 use stampede_storage::{CommandBatch, LedgerMeta, codec};
+use strum::IntoEnumIterator;
 
 use super::{audit_record, meta, place, series, totals};
 use crate::support::{
@@ -262,8 +263,8 @@ fn portal() -> Caller {
 }
 
 fn attributed() -> AuditBody {
-    let roles = Role::ALL.into_iter().filter(|role| role.level() == FeatureLevel::ONE);
-    let callers = roles.zip(Credential::ALL.into_iter().cycle());
+    let roles = Role::iter().filter(|role| role.level() == FeatureLevel::ONE);
+    let callers = roles.zip(Credential::iter().cycle());
     let callers = callers
         .map(|(role, credential)| Caller::new(role, "any", credential).unwrap())
         .chain([portal()]);

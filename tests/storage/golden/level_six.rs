@@ -5,13 +5,14 @@ use stampede_domain::series::{StateChange, StateSetting};
 use stampede_domain::{Action, Command, Outcome, Reply, Series, SeriesState};
 use stampede_storage::codec;
 use stampede_storage::codec::Encoding;
+use strum::IntoEnumIterator;
 
 use super::{place, series};
 use crate::support::series_code;
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = Vec::new();
-    for state in SeriesState::ALL {
+    for state in SeriesState::iter() {
         let change = StateChange { series: series_code(1), state, version: 5 };
         let command = Command::new(Action::SetSeriesState(change));
         let stored = codec::command_to_proto(&command);

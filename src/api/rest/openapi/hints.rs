@@ -6,6 +6,7 @@
 use prost_reflect::FieldDescriptor;
 use serde_json::{Value, json};
 use stampede_domain::payment::method::PaymentMethod;
+use strum::IntoEnumIterator;
 
 use crate::limits;
 
@@ -120,7 +121,8 @@ pub(super) fn keywords(field: &FieldDescriptor) -> Value {
             json!({ "pattern": format!("^[A-Za-z0-9._:/-]{{0,{}}}$", stampede_domain::limits::DOCUMENT_REF_CHARS_MAX) })
         }
         "method" => {
-            json!({ "pattern": or_empty(&PaymentMethod::ALL.map(PaymentMethod::name).join("|")) })
+            let names: Vec<_> = PaymentMethod::iter().map(PaymentMethod::name).collect();
+            json!({ "pattern": or_empty(&names.join("|")) })
         }
         "email" => json!({ "format": "email", "examples": ["buyer@example.com"] }),
         "commands" => {

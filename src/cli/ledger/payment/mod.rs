@@ -213,6 +213,7 @@ pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
 #[cfg(test)]
 mod tests {
     use stampede_domain as domain;
+    use strum::IntoEnumIterator;
 
     use super::*;
 
@@ -231,7 +232,8 @@ mod tests {
     fn reason_is_metric_label_in_json_and_sentence_in_table() {
         let on_the_wire = (1..).map_while(|number| RefundReason::try_from(number).ok());
         let names: Vec<_> = on_the_wire.clone().map(|known| reason(Format::Json, known)).collect();
-        assert_eq!(names, domain::RefundReason::ALL.map(|reason| json!(reason.name())));
+        let in_the_ledger = domain::RefundReason::iter().map(|reason| json!(reason.name()));
+        assert_eq!(names, in_the_ledger.collect::<Vec<_>>());
         for known in on_the_wire {
             assert!(reason(Format::Table, known).as_str().unwrap().contains(' '), "{known:?}");
         }

@@ -18,6 +18,7 @@ use stampede_input::typed::dates::DateOrder;
 use stampede_reconciliation::{
     Comparison, FindingKind, Intake, IntakeError, Reconciliation, Statement, Sum, Totals,
 };
+use strum::IntoEnumIterator;
 
 use super::approve::ApproveArgs;
 use super::transfers::ColumnArgs;
@@ -235,8 +236,8 @@ async fn compare(
 
 /// Prints the totals as the result if `is_summary`, and otherwise as messages.
 fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: bool) {
-    let compared = FindingKind::ALL.map(|kind| (kind.name(), totals.sum_for(kind)));
-    let sums = compared.into_iter().chain([("not_compared", not_compared)]);
+    let compared = FindingKind::iter().map(|kind| (kind.name(), totals.sum_for(kind)));
+    let sums = compared.chain([("not_compared", not_compared)]);
     if is_summary {
         let columns = ["result", "payments", "gateway_idr", "ledger_idr"];
         let row = |(result, sum): (&str, Sum)| {

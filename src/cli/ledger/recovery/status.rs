@@ -6,11 +6,13 @@ use serde_json::json;
 use stampede_base::exit::Failure;
 use stampede_client::{Format, Global, note, terminal};
 use stampede_proto::admin::{GetRecoveryResponse, RecoveryState, Series};
+use strum::IntoStaticStr;
 
 use crate::ledger::series::{self, Stock};
 use crate::output::{self, Record, counted, rupiah};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 enum Progress {
     Todo,
     /// The ledger cannot tell whether the step is complete.
@@ -19,12 +21,8 @@ enum Progress {
 }
 
 impl Progress {
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Todo => "todo",
-            Self::Check => "check",
-            Self::Done => "done",
-        }
+    fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use stampede_base::metrics::publish::Page;
+use strum::IntoStaticStr;
 
 use crate::admission::Throttle;
 
 /// A timed part of a request's path. If several are slow, the first is named, because it is the
 /// likeliest cause of the others. Reports to peers use this order too.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Step {
     /// A pending write to the log or the ledger completes.
     Disk,
@@ -35,15 +37,8 @@ impl Step {
     }
 
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Disk => "disk",
-            Self::Ledger => "ledger",
-            Self::Network => "network",
-            Self::Apply => "apply",
-            Self::Leader => "leader",
-            Self::Write => "write",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// Completes a sentence whose subject is the slow node.

@@ -14,6 +14,8 @@ pub(crate) mod settlement;
 pub mod status;
 pub mod waits;
 
+use strum::{EnumCount, EnumIter, IntoStaticStr};
+
 use crate::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah};
 use crate::payment::{Payment, PaymentOutcome};
 use crate::refund::payout::{PaidPart, Payout};
@@ -152,7 +154,10 @@ impl Refund {
 }
 
 /// The cause of a refund: the payment's outcome, or a later void of its order.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumCount, EnumIter, IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case")]
 pub enum RefundReason {
     OrderUnknown,
     OrderCancelled,
@@ -170,34 +175,11 @@ pub enum RefundReason {
 }
 
 impl RefundReason {
-    /// In the order of the variants.
-    pub const ALL: [Self; 9] = [
-        Self::OrderUnknown,
-        Self::OrderCancelled,
-        Self::OrderVoided,
-        Self::AlreadyPaid,
-        Self::WrongAmount,
-        Self::NoStock,
-        Self::Void,
-        Self::SellerFault,
-        Self::ReversalUndone,
-    ];
-
     /// Returns the name, which must never change. It is a label of metrics, and matches a
     /// `REFUND_REASON_` value on the wire.
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::OrderUnknown => "order_unknown",
-            Self::OrderCancelled => "order_cancelled",
-            Self::OrderVoided => "order_voided",
-            Self::AlreadyPaid => "already_paid",
-            Self::WrongAmount => "wrong_amount",
-            Self::NoStock => "no_stock",
-            Self::Void => "void",
-            Self::SellerFault => "seller_fault",
-            Self::ReversalUndone => "reversal_undone",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// The reason for a payment that issued nothing, or `None` if it issued stamps.

@@ -3,6 +3,8 @@
 //! An attempt is committed before its request is sent, and stays open until the gateway's books
 //! show how it ended. While it is open, no other attempt starts and nobody settles by hand.
 
+use strum::{EnumString, IntoStaticStr};
+
 use super::obstacle::{Obstacle, Remedy};
 use super::settlement::Settlement;
 use crate::caller::Caller;
@@ -220,26 +222,23 @@ impl Channel {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumString, IntoStaticStr)]
 pub enum AttemptState {
+    #[strum(serialize = "open")]
     Open,
+    #[strum(serialize = "paid")]
     Paid,
+    #[strum(serialize = "failed")]
     Failed,
     /// A clerk has stated that the gateway will not pay it.
+    #[strum(serialize = "abandoned")]
     Abandoned,
 }
 
 impl AttemptState {
-    pub const ALL: [Self; 4] = [Self::Open, Self::Paid, Self::Failed, Self::Abandoned];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Open => "open",
-            Self::Paid => "paid",
-            Self::Failed => "failed",
-            Self::Abandoned => "abandoned",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -1,6 +1,8 @@
 //! Status of a refund: its state, and who pays it next. It is derived from the records, so that the
 //! ledger's rules, the leader and every list agree.
 
+use strum::{EnumIter, IntoStaticStr};
+
 use super::obstacle::{Obstacle, Remedy};
 use super::payout::{Attempt, Channel};
 use crate::names::LedgerTime;
@@ -8,7 +10,8 @@ use crate::payment::Payment;
 use crate::refund::policy::Payouts;
 use crate::refund::{Refund, RefundReason};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum RefundState {
     Due,
     /// The payment method cannot be refunded, so the portal has to ask for a payout link.
@@ -21,44 +24,28 @@ pub enum RefundState {
 }
 
 impl RefundState {
-    /// In the order of the variants.
-    pub const ALL: [Self; 5] =
-        [Self::Due, Self::NeedsDestination, Self::InFlight, Self::Paid, Self::Bounced];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Due => "due",
-            Self::NeedsDestination => "needs_destination",
-            Self::InFlight => "in_flight",
-            Self::Paid => "paid",
-            Self::Bounced => "bounced",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
 /// Who takes the next step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Payer {
     /// The refund is already paid, or is on hold.
     Nobody,
+    #[strum(serialize = "automatic")]
     Leader,
     Portal,
     Clerk,
 }
 
 impl Payer {
-    /// In the order of the variants.
-    pub const ALL: [Self; 4] = [Self::Nobody, Self::Leader, Self::Portal, Self::Clerk];
-
     #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Nobody => "nobody",
-            Self::Leader => "automatic",
-            Self::Portal => "portal",
-            Self::Clerk => "clerk",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
