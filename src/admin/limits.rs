@@ -2,7 +2,29 @@
 
 use std::time::Duration;
 
-// Limits of backups and of the audit archive.
+/// How long the node that initialised a cluster tries to raise the feature level. The time covers
+/// several elections, but is too short for an operator to install another release meanwhile.
+pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Longest validity of a new certificate: 100 years.
+pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
+
+/// Largest request that sets an endpoint. An operating system's whole CA bundle fits, so an
+/// operator who sends one gets a clear validation error instead of a transport error.
+pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
+
+/// Maximum number of portals in one list of quotas. There can be very many, because without roles
+/// each account prefix counts as a portal.
+pub const QUOTAS_LISTED_MAX: usize = 1_000;
+
+/// Maximum number of refunds that one call examines to find the payments whose order was lost in a
+/// restore. Reading this many takes about a second.
+pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
+
+/// How long a member has to say which serial keys it holds. It includes opening a connection.
+pub(crate) const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);
+
+// Backups
 
 /// Concurrent backup calls on one node. Each pins table files that compaction would otherwise
 /// delete, and so uses disk space.
@@ -17,13 +39,7 @@ pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// hashes small enough for one header.
 pub const BACKUP_HISTORY_POINTS_MAX: usize = 32;
 
-// Initialisation.
-
-/// How long the node that initialised a cluster tries to raise the feature level. The time covers
-/// several elections, but is too short for an operator to install another release meanwhile.
-pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
-
-// Limits of the web console's service.
+// Notable log events
 
 /// Notable log events that a node keeps for the console, enough to cover several elections.
 pub const CONSOLE_EVENTS_MAX: usize = 50;
@@ -31,7 +47,7 @@ pub const CONSOLE_EVENTS_MAX: usize = 50;
 /// membership change.
 pub const CONSOLE_EVENT_FIELD_CHARS_MAX: usize = 200;
 
-// Limits of serial leases, and of the comparison of a cluster's history with its backup target.
+// Serial leases
 
 /// How often the leader checks whether a serial lease is due. The check reads only the local
 /// ledger.
@@ -47,26 +63,6 @@ pub const DEBUG_CHUNK_BYTES: usize = 256 * 1024;
 pub(crate) const DEBUG_CHUNKS_AHEAD: usize = 4;
 /// Bundles that a node builds concurrently.
 pub(crate) const DEBUG_BUNDLES_MAX: usize = 2;
-/// Longest validity of a new certificate: 100 years.
-pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
-
-// Webhooks.
-
-/// Largest request that sets an endpoint. An operating system's whole CA bundle fits, so an
-/// operator who sends one gets a clear validation error instead of a transport error.
-pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
-
-// Quotas.
-
-/// Maximum number of portals in one list of quotas. There can be very many, because without roles
-/// each account prefix counts as a portal.
-pub const QUOTAS_LISTED_MAX: usize = 1_000;
-
-// Limits of recovery receipts, and of the work after a restore.
-
-/// Maximum number of refunds that one call examines to find the payments whose order was lost in a
-/// restore. Reading this many takes about a second.
-pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
 
 // Reads, lists and streaming responses
 
@@ -102,8 +98,3 @@ pub(crate) const LIST_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const EXPORT_ENTRIES_PAGE: usize = 256;
 /// Digests in one `ListDigests` response.
 pub const DIGESTS_LISTED_MAX: usize = 4_096;
-
-// Serial keys.
-
-/// How long a member has to say which serial keys it holds. It includes opening a connection.
-pub(crate) const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);

@@ -2,30 +2,22 @@
 
 use std::time::Duration;
 
-// Membership
-
 /// Characters in a cluster's name.
 pub const CLUSTER_NAME_CHARS_MAX: usize = 64;
-
-// Health
 
 /// Interval of the check for series that were opened with a different serial key. A node with the
 /// wrong key may report ready for this long after it applies the first such series.
 pub const SERIAL_KEY_INTERVAL: Duration = Duration::from_secs(1);
 
-// Logging
-
 /// How long a temporary log filter may override the configuration. At `debug` a node can write
 /// gigabytes a day.
 pub const LOG_FILTER_DURATION_MAX: Duration = Duration::from_secs(24 * 60 * 60);
-
-// Debug bundles
 
 /// The longest interval between a bundle's two metric scrapes. A graceful shutdown may have to wait
 /// this long.
 pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
 
-// The event feed.
+// The event feed
 
 /// Maximum number of commands that are decoded for one page. Decoding this many occupies a read
 /// thread for some tens of milliseconds.
@@ -45,11 +37,26 @@ pub(crate) const EVENT_CALLS_PER_CALLER_MAX: usize = 16;
 /// How far a start time may be in the future, because the caller's clock may be fast.
 pub(crate) const EVENT_START_AHEAD_MS_MAX: u64 = 60_000;
 
-// Quotas.
+// Deadlines and retries
 
 /// Suggested retry delay for an order that a quota refused. Each paid order of the portal or the
 /// account frees some quota, and buyers pay within seconds or minutes.
 pub(crate) const RETRY_DELAY_QUOTA: Duration = Duration::from_secs(10);
+/// If a read had at least this long and still timed out, its error blames the node. Otherwise the
+/// error blames the short deadline. A healthy node responds in a few milliseconds.
+pub(crate) const READ_SLOW_AFTER: Duration = Duration::from_millis(100);
+/// Retry delays for new orders that are shed before decoding, used in rotation as jitter. The
+/// longest is twice the time needed to serve the orders in flight, and the shortest is a fraction
+/// of that time. With a single delay, portals that obey it leave the node idle for a fifth of the
+/// time (`make bench`, part `overload`).
+pub(crate) const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
+    const fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+    // Adjacent values are far apart, so orders of one portal that are shed together get
+    // different delays.
+    [ms(20), ms(132), ms(76), ms(188), ms(48), ms(160), ms(104), ms(216)]
+};
 
 // Fair shares (`consensus::fair_share`). A caller below its share is admitted even when a limit is
 // reached. This overdraft has a hard limit of its own.
@@ -74,12 +81,6 @@ pub(crate) const BATCH_REST_MAX: Duration = Duration::from_secs(5);
 /// time. Even at the lowest limit on new orders, each share is then one or two orders.
 pub(crate) const SHARING_ADDRESSES_MAX: usize = 32;
 
-// Limits of automatic refunds and payout links.
-
-/// Requests for payout links in flight. Each waits for Xendit, so a slow gateway must not use up
-/// the calls that orders and stampings need.
-pub(crate) const PAYOUT_LINK_CALLS_MAX: usize = 64;
-
 // Message sizes
 
 /// Bytes in one message on the client and operator ports, in either direction. A full batch is
@@ -100,24 +101,6 @@ pub(crate) const JSON_VALUES_MAX: usize = 32 * stampede_domain::limits::BATCH_CO
 pub(crate) const QUOTED_CHARS_MAX: usize = 64;
 /// Width of one module of a QR image, in pixels. A stamp's image is then about 400 pixels wide.
 pub(crate) const QR_MODULE_PIXELS: u32 = 8;
-
-// Deadlines and retries
-
-/// If a read had at least this long and still timed out, its error blames the node. Otherwise the
-/// error blames the short deadline. A healthy node responds in a few milliseconds.
-pub(crate) const READ_SLOW_AFTER: Duration = Duration::from_millis(100);
-/// Retry delays for new orders that are shed before decoding, used in rotation as jitter. The
-/// longest is twice the time needed to serve the orders in flight, and the shortest is a fraction
-/// of that time. With a single delay, portals that obey it leave the node idle for a fifth of the
-/// time (`make bench`, part `overload`).
-pub(crate) const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
-    const fn ms(millis: u64) -> Duration {
-        Duration::from_millis(millis)
-    }
-    // Adjacent values are far apart, so orders of one portal that are shed together get
-    // different delays.
-    [ms(20), ms(132), ms(76), ms(188), ms(48), ms(160), ms(104), ms(216)]
-};
 
 // Load shedding on the client port. The four `CALLS_` limits are compared with the calls in flight
 // in all priority classes together.
@@ -164,6 +147,12 @@ pub(crate) const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
 /// Shed calls that may wait for their request bodies before being rejected. Any others are rejected
 /// at once.
 pub(crate) const SHED_BODIES_MAX: usize = 4_096;
+/// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
+/// ones are shed and retried by the gateway.
+pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;
+/// Requests for payout links in flight. Each waits for Xendit, so a slow gateway must not use up
+/// the calls that orders and stampings need.
+pub(crate) const PAYOUT_LINK_CALLS_MAX: usize = 64;
 
 // Connections
 
@@ -201,9 +190,3 @@ pub const ORDER_PAYMENTS_SHOWN_MAX: usize = 100;
 pub const PAGE_SIZE_MAX: u32 = 1_000;
 /// Page size of a request that sets none.
 pub(crate) const PAGE_SIZE_DEFAULT: u32 = 100;
-
-// Payment gateways
-
-/// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
-/// ones are shed and retried by the gateway.
-pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;

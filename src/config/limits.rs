@@ -19,7 +19,7 @@ pub(crate) const TRACED_CALLS_PER_SECOND_DEFAULT: u64 = 10;
 /// several.
 pub(crate) const TRACED_CALLS_PER_SECOND_MAX: u64 = 1_000;
 
-// Debug bundles
+// Credentials and keys
 
 /// Shortest token of `/metrics`. Attempts are not limited, so a token must be too long to guess.
 pub(crate) const METRICS_TOKEN_BYTES_MIN: usize = 16;
@@ -31,9 +31,6 @@ pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
 /// Serial keys that one node can hold, and therefore that one ledger can use. A forged code is
 /// checked against each.
 pub const SERIAL_KEYS_MAX: usize = 64;
-
-// Signing certificates
-
 /// Minimum lifetime of a new root for signing certificates: 30 years. PDF readers must trust the
 /// root for as long as documents are kept.
 pub(crate) const SIGNING_ROOT_LIFETIME: Duration = Duration::from_secs(10_958 * 24 * 60 * 60);

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-// Limits of the web console's service.
-
 /// Time for which all callers share one survey of the members, so that open consoles do not
 /// multiply the calls to peers.
 pub(crate) const CONSOLE_CLUSTER_MAX_AGE: Duration = Duration::from_secs(1);

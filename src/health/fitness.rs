@@ -18,9 +18,9 @@ pub(super) const CATCHING_UP: &str = "catching_up";
 /// The `cause` of the problem that a drained leader reports, if no voter can take over.
 pub const NO_SUCCESSOR: &str = "no_successor";
 /// The `cause` of the problem of a node that lacks a route. That node is still a sound voter.
-pub const NO_ROUTE: &str = "no_route";
+pub(crate) const NO_ROUTE: &str = "no_route";
 /// The `cause` of the problem that a leader reports if slow disks would endanger an election.
-pub const ELECTION_IN_DOUBT: &str = "election_in_doubt";
+pub(crate) const ELECTION_IN_DOUBT: &str = "election_in_doubt";
 const CHECK_ROUTE: &str = "check its DNS, its routes and its firewall, and any list of allowed \
                            addresses at the other end";
 

@@ -2,10 +2,19 @@
 
 use std::time::Duration;
 
-// Membership
-
 /// Characters in a node's `host:port` address. A host name has at most 253.
 pub(crate) const ADDRESS_CHARS_MAX: usize = 253 + 6;
+
+/// Maximum number of portals that get their own label value in a node's metrics. Each costs nine
+/// time series, and one more for each outcome and reason that it has had.
+pub const PORTAL_LABELS_MAX: usize = 100;
+
+/// Bytes in a request on the client port, other than a batch. All valid ones are under 1 KiB.
+pub const CALL_BYTES_MAX: usize = 8 * 1024;
+
+/// The highest configurable rate at which Midtrans is polled for the status of payments, per
+/// second.
+pub const MIDTRANS_POLLS_PER_SECOND_MAX: u64 = 100;
 
 // Logging
 
@@ -15,7 +24,7 @@ pub(crate) const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 /// several from each member.
 pub(crate) const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
 
-// Quotas.
+// Quotas
 
 /// The limit on one account's unpaid stamps in the sample deployments. It equals the largest order,
 /// so that every valid order fits.
@@ -24,44 +33,15 @@ pub const SAMPLE_ACCOUNT_STAMPS_MAX: u64 = stampede_domain::limits::ORDER_QUANTI
 /// stamps in a sample series.
 pub const SAMPLE_PORTAL_STAMPS_MAX: u64 = 100_000;
 
-// Fair shares (`consensus::fair_share`). A caller below its share is admitted even when a limit is
-// reached. This overdraft has a hard limit of its own.
+// Connections
 
 /// Maximum number of HTTP/2 connections that a port admits beyond its limit. Only addresses below
 /// their fair share get them. This allows a few connections each for a dozen or more portals.
 pub(crate) const CONNECTIONS_OVERDRAFT_MAX: usize = 64;
-/// Maximum number of portals that get their own label value in a node's metrics. Each costs nine
-/// time series, and one more for each outcome and reason that it has had.
-pub const PORTAL_LABELS_MAX: usize = 100;
-
-// Message sizes
-
-/// Bytes in a request on the client port, other than a batch. All valid ones are under 1 KiB.
-pub const CALL_BYTES_MAX: usize = 8 * 1024;
-
-// Deadlines and retries
-
-/// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
-/// the caller's deadline is sooner. It equals the default deadline.
-pub const CALL_BODY_TIMEOUT: Duration = stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
-/// Retry delay suggested for a call that did not complete.
-pub const RETRY_DELAY: Duration = Duration::from_millis(50);
-/// Retry delay for a call that was shed because of overload.
-pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
-/// Retry delay for a new order that was rejected for low disk space. It is long because space is
-/// freed slowly.
-pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
-
-// Load shedding on the client port. The four `CALLS_` limits are compared with the calls in flight
-// in all priority classes together.
-
 /// How long a connection is not polled after some of its calls were shed
 /// (`net::connection::http2`). The pause also delays the connection's other calls and their
 /// responses.
 pub(crate) const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
-
-// Connections
-
 /// HTTP/1.1 connections that the client port, or the admin port, serves at a time. Each has one
 /// request in flight, so this leaves room for payments beside `NEW_ORDER_CALLS_MAX` orders.
 pub const HTTP1_CONNECTIONS_MAX: usize = 1_024;
@@ -115,6 +95,19 @@ pub const HTTP2_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The connection is closed if the ping is not acknowledged in this time.
 pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
+// Deadlines and retries
+
+/// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
+/// the caller's deadline is sooner. It equals the default deadline.
+pub const CALL_BODY_TIMEOUT: Duration = stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+/// Retry delay suggested for a call that did not complete.
+pub const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// Retry delay for a call that was shed because of overload.
+pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
+/// Retry delay for a new order that was rejected for low disk space. It is long because space is
+/// freed slowly.
+pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
+
 // Load balancers
 
 /// How long a connection stays at an unready server. By then a balancer has noticed, and sends the
@@ -162,11 +155,8 @@ pub(crate) const PURCHASE_LINES_MAX: u32 = 2 * PURCHASE_LINES_OF_KIND_MAX;
 /// at most about 70.
 pub(crate) const CALLER_REQUEST_ID_CHARS_MAX: usize = 128;
 
-// Payment gateways
+// TLS and credentials
 
-/// The highest configurable rate at which Midtrans is polled for the status of payments, per
-/// second.
-pub const MIDTRANS_POLLS_PER_SECOND_MAX: u64 = 100;
 /// Time for a TLS handshake, including the wait for a connection's first byte.
 pub const TLS_HANDSHAKE_TIMEOUT: Duration = HTTP2_PREFACE_TIMEOUT;
 /// How long a client waits for the server's first bytes after a handshake. With TLS 1.3, only those

@@ -49,7 +49,7 @@ pub struct Subject {
 }
 
 impl Subject {
-    pub fn set_caller(&mut self, caller: &Caller) {
+    pub(crate) fn set_caller(&mut self, caller: &Caller) {
         self.role = Some(caller.role);
         match caller.role {
             Role::Portal => {
@@ -87,7 +87,7 @@ impl Subject {
     }
 
     /// Returns the payment, unless a caller may have put its API key in place of the id.
-    pub fn loggable_payment(&self) -> Option<String> {
+    pub(crate) fn loggable_payment(&self) -> Option<String> {
         self.payment.as_ref().map(ToString::to_string).filter(|name| !may_hold_key(name))
     }
 
@@ -96,7 +96,7 @@ impl Subject {
     }
 }
 
-pub fn may_hold_key(text: &str) -> bool {
+pub(crate) fn may_hold_key(text: &str) -> bool {
     text.contains("stampede_")
 }
 

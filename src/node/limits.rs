@@ -2,19 +2,33 @@
 
 use std::time::Duration;
 
-// Ports
-
 /// Connections that the kernel accepts while the node is busy. A load balancer takes a machine that
 /// accepts none for dead. Linux allows this many by default.
 pub(crate) const LISTEN_BACKLOG: u32 = 4_096;
 
-// Health
-
-/// The same for a node that has not applied promptly since its start. Its entries may all be full
-/// batches, and are then 8,000 commands.
-pub(crate) const START_APPLY_LAG_ENTRIES_MAX: u64 = 8;
 /// Unpaid orders that are read from one view of the ledger, to plan the polls of Midtrans.
 pub(crate) const UNPAID_PAGE_SIZE: usize = 1_000;
+
+/// Delay between two attempts to transfer leadership at shutdown.
+pub(crate) const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(20);
+
+/// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
+/// every scrape.
+pub(crate) const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Interval at which the files of certificates and secrets are polled. A changed file is loaded
+/// only when two polls find the same content, so that a half-written file is not loaded.
+pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Interval at which the leader looks for payments whose lost orders were placed again. It is
+/// short, so that a portal that polls such an order usually finds it paid by the second read.
+pub(crate) const EARLY_PAYMENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+// Health
+
+/// Replaces `READY_APPLY_LAG_ENTRIES_MAX` for a node that has not applied promptly since its start.
+/// Its entries may all be full batches, and are then 8,000 commands.
+pub(crate) const START_APPLY_LAG_ENTRIES_MAX: u64 = 8;
 /// Polling interval of the readiness checks, for gRPC health.
 pub(crate) const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval of the check that logs changes of status, such as a peer that becomes unreachable.
@@ -39,17 +53,6 @@ pub(crate) const MINIMUM_FREE_SPACE_HYSTERESIS_DIVISOR: u64 = 4;
 /// default minimum free space.
 pub(crate) const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-// Shutdown
-
-/// Delay between two attempts to transfer leadership at shutdown.
-pub(crate) const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(20);
-
-// Metrics
-
-/// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
-/// every scrape.
-pub(crate) const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
-
 // Logging
 
 /// Bytes of recent log lines kept in memory for debug bundles: hours of output on a quiet node.
@@ -61,6 +64,8 @@ pub(crate) const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
 pub(crate) const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
 /// How long an exit waits for the last log lines to be written.
 pub(crate) const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// Characters in a log filter: enough for a level and a dozen library targets.
+pub(crate) const LOG_FILTER_CHARS_MAX: usize = 256;
 
 // Traces
 
@@ -69,8 +74,6 @@ pub(crate) const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) const TRACE_FLUSH_TIMEOUT: Duration = Duration::from_millis(100);
 /// Time between two log lines about failed exports, which recur every few seconds.
 pub(crate) const TRACE_FAILURE_LOG_INTERVAL: Duration = Duration::from_secs(60);
-/// Characters in a log filter: enough for a level and a dozen library targets.
-pub(crate) const LOG_FILTER_CHARS_MAX: usize = 256;
 
 // Debug bundles
 
@@ -78,15 +81,6 @@ pub(crate) const LOG_FILTER_CHARS_MAX: usize = 256;
 pub(crate) const DEBUG_NAMES_MAX: usize = 2_000;
 /// The most recent digests included in a bundle, for comparison with other nodes.
 pub(crate) const DEBUG_DIGESTS_MAX: usize = 200;
-/// Interval at which the files of certificates and secrets are polled. A changed file is loaded
-/// only when two polls find the same content, so that a half-written file is not loaded.
-pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
-
-// Limits of recovery receipts, and of the work after a restore.
-
-/// Interval at which the leader looks for payments whose lost orders were placed again. It is
-/// short, so that a portal that polls such an order usually finds it paid by the second read.
-pub(crate) const EARLY_PAYMENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 // Bounds of the detection and repair of disk faults.
 
@@ -126,6 +120,9 @@ pub(crate) const NEW_TARGET_RETRY_DELAY: Duration = Duration::from_millis(500);
 pub(crate) const OPEN_FILES_WANTED: usize = 16_384;
 /// A panic that comes this soon after another counts as its consequence.
 pub(crate) const PANIC_CASCADE_WINDOW: Duration = Duration::from_secs(5);
+
+// Routes to gateways and portals
+
 /// Pause between a node's attempts to connect to a gateway or a portal that some node cannot reach.
 /// A verdict takes three attempts.
 pub(crate) const ROUTE_PROBE_PAUSE: Duration = Duration::from_secs(2);

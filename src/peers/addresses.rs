@@ -25,7 +25,7 @@ impl Addresses {
         *self.overrides.lock() = nodes;
     }
 
-    pub fn is_overriding(&self) -> bool {
+    pub(crate) fn is_overriding(&self) -> bool {
         !self.overrides.lock().is_empty()
     }
 

@@ -2,60 +2,18 @@
 
 use std::time::Duration;
 
-// Log and replication
-
-/// Entries in one read from disk.
-pub const LOG_READ_ENTRIES_MAX: u64 = 64;
-
-// CLI
-
-/// Bytes of audit records that a verification replays in one apply. They hold a few thousand
-/// commands, so the fixed cost of an apply is negligible.
-pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
-/// The buffer of an external sort. A verification uses two at a time, and a rebuild one.
-pub(crate) const VERIFY_SORT_BYTES: usize = 32 * 1024 * 1024;
-/// Sorted runs that an external sort keeps before it merges them into one. Each run needs an open
-/// file and an index in memory.
-pub(crate) const VERIFY_SORT_RUNS_MAX: usize = 128;
-/// Violations that a verification on disk reports. One fault may affect every record.
-pub(crate) const VERIFY_VIOLATIONS_MAX: usize = 10_000;
-
-// Debug bundles
-
 /// Bytes of one file in a bundle. Only the tail of a longer file is included. This covers days of
 /// RocksDB's info log.
 pub const DEBUG_FILE_BYTES_MAX: usize = 2 << 20;
-
-// Limits of recovery receipts, and of the work after a restore.
 
 /// Initial capacity for encoding a receipt. It fits the receipt of a stamping whose ids have the
 /// usual length.
 pub(crate) const RECEIPT_BYTES_TYPICAL: usize = 256;
 
-// Bounds of the detection and repair of disk faults.
-
-/// Longest time for which a change to the log mark stays unsynced. A power cut can lose the changes
-/// of this period. Five extra syncs a second cost little.
-pub(crate) const MARK_SYNC_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest delay before changed progress records are written to the log mark's file. It matters
-/// only while the log is idle.
-pub(crate) const MARK_WRITE_INTERVAL: Duration = Duration::from_millis(40);
-/// Number of repairs that a data directory remembers. It exceeds the highest allowed value of
-/// `repair.max_per_day`.
-pub const REPAIRS_LISTED_MAX: usize = 100;
-/// Starts that a data directory remembers. A peer recognises an old copy of the directory because
-/// the copy lacks a start that the peer knows. That fails only if the copy is restarted this many
-/// times before a peer sees it.
-pub(crate) const STARTS_LISTED_MAX: usize = 1_000;
-/// The period of `repair.max_per_day`, in milliseconds.
-pub const REPAIR_PERIOD_MS: u64 = 24 * 60 * 60 * 1_000;
-/// Number of recent repairs for which the damaged log tail is kept. A tail is at most as large as
-/// one write-ahead log. Damaged stores are as large as the ledger, so they are kept only for the
-/// latest rebuild.
-pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
-
 // Log
 
+/// Entries in one read from disk.
+pub const LOG_READ_ENTRIES_MAX: u64 = 64;
 /// Writes queued for the log writer. A full queue blocks, so this is far above what consensus keeps
 /// in flight.
 pub(crate) const LOG_QUEUE_WRITES_MAX: usize = 8_192;
@@ -78,6 +36,41 @@ pub(crate) const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// threads. The second compaction thread keeps a log compaction from queuing behind a ledger
 /// compaction. Such a queue would delay shutdown, which waits for the log compaction to end.
 pub(crate) const LOG_BACKGROUND_JOBS: i32 = 3;
+
+// Verification
+
+/// Bytes of audit records that a verification replays in one apply. They hold a few thousand
+/// commands, so the fixed cost of an apply is negligible.
+pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
+/// The buffer of an external sort. A verification uses two at a time, and a rebuild one.
+pub(crate) const VERIFY_SORT_BYTES: usize = 32 * 1024 * 1024;
+/// Sorted runs that an external sort keeps before it merges them into one. Each run needs an open
+/// file and an index in memory.
+pub(crate) const VERIFY_SORT_RUNS_MAX: usize = 128;
+/// Violations that a verification on disk reports. One fault may affect every record.
+pub(crate) const VERIFY_VIOLATIONS_MAX: usize = 10_000;
+
+// Bounds of the detection and repair of disk faults.
+
+/// Longest time for which a change to the log mark stays unsynced. A power cut can lose the changes
+/// of this period. Five extra syncs a second cost little.
+pub(crate) const MARK_SYNC_INTERVAL: Duration = Duration::from_millis(200);
+/// Longest delay before changed progress records are written to the log mark's file. It matters
+/// only while the log is idle.
+pub(crate) const MARK_WRITE_INTERVAL: Duration = Duration::from_millis(40);
+/// Number of repairs that a data directory remembers. It exceeds the highest allowed value of
+/// `repair.max_per_day`.
+pub const REPAIRS_LISTED_MAX: usize = 100;
+/// Starts that a data directory remembers. A peer recognises an old copy of the directory because
+/// the copy lacks a start that the peer knows. That fails only if the copy is restarted this many
+/// times before a peer sees it.
+pub(crate) const STARTS_LISTED_MAX: usize = 1_000;
+/// The period of `repair.max_per_day`, in milliseconds.
+pub const REPAIR_PERIOD_MS: u64 = 24 * 60 * 60 * 1_000;
+/// Number of recent repairs for which the damaged log tail is kept. A tail is at most as large as
+/// one write-ahead log. Damaged stores are as large as the ledger, so they are kept only for the
+/// latest rebuild.
+pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
 
 // Ledger
 
@@ -267,7 +260,7 @@ pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
 pub(crate) const LIST_PAGE_TIME_MAX: Duration = Duration::from_millis(200);
 /// Records that a page examines however long they take, so that every page advances and a short
 /// list is never split. At 10 ms for each read from disk, they take about a second.
-pub const LIST_RECORDS_EXAMINED_MIN: usize = 32;
+pub(crate) const LIST_RECORDS_EXAMINED_MIN: usize = 32;
 /// Seeks of one search for other spellings of an id. They take tens of milliseconds.
 pub(crate) const SPELLING_SEEKS_MAX: usize = 4_000;
 /// Gateways or portals under which such a search tries an id. An account id without a dot counts as

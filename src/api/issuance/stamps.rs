@@ -29,7 +29,7 @@ pub struct PublicUrl(pub Arc<str>);
 impl PublicUrl {
     /// Returns the address that a request names, if it is a trial on this machine. No other address
     /// is guessed, because a QR image stays on its document permanently.
-    pub fn of_local_trial<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
+    pub(crate) fn of_local_trial<B>(request: &hyper::Request<B>, remote: &Remote) -> Option<Self> {
         let authority = authority(request)?;
         let host = authority.host().trim_matches(['[', ']']);
         let is_loopback = host.parse().map_or(host == "localhost", |ip: IpAddr| ip.is_loopback());

@@ -72,7 +72,10 @@ pub fn is_grpc<B>(request: &Request<B>) -> bool {
 impl Rest {
     /// # Errors
     /// A route does not match the descriptors.
-    pub fn for_client_port(listener: &Listener, calls: Arc<CallMetrics>) -> Result<Self, String> {
+    pub(crate) fn for_client_port(
+        listener: &Listener,
+        calls: Arc<CallMetrics>,
+    ) -> Result<Self, String> {
         let router = Arc::new(Router::new("stampede.v1", proto::CLIENT_DESCRIPTORS)?);
         let described = router.clone();
         let reference = LazyLock::new(move || Reference::for_router(&described));
