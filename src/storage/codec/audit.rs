@@ -8,7 +8,7 @@ use stampede_domain::{LedgerTime, OrderId, Reply};
 use super::cluster::{outcome_from_proto, outcome_to_proto};
 use super::fields::Fields;
 use super::reply::write_reply;
-use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_proto, required};
+use super::{Stored, corrupt, fixed_bytes, message, reply_from_proto, required};
 use crate::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use crate::proto::audit_record::Body;
 use crate::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError, limits, proto};
@@ -138,12 +138,11 @@ pub(crate) fn decode_audit_entry(bytes: &[u8]) -> Result<CommittedEntry, Storage
 }
 
 fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {
-    proto::Expired { offset, order_ids: orders.iter().map(|id| order_id_bytes(*id)).collect() }
+    proto::Expired { offset, order_ids: orders.iter().map(Stored::store).collect() }
 }
 
 pub(super) fn expired_from_proto(expired: &proto::Expired) -> Result<Expired, StorageError> {
-    let orders = expired.order_ids.iter().map(|id| order_id(WHAT, id));
-    Ok((expired.offset, orders.collect::<Result<_, _>>()?))
+    Ok((expired.offset, Stored::load(&expired.order_ids, WHAT, "order_id")?))
 }
 
 /// Checks that every command has one reply, and that every list of expired orders refers to a

@@ -118,7 +118,8 @@ mod tests {
     };
 
     use super::*;
-    use crate::codec::{command_to_proto, decode_audit_record, payment_name, reply_to_proto};
+    use crate::codec::values::payment_name;
+    use crate::codec::{command_to_proto, decode_audit_record, reply_to_proto};
     use crate::proto;
 
     #[test]

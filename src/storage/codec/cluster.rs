@@ -6,10 +6,9 @@ use stampede_domain::caller::ShortText;
 use stampede_domain::cluster::{
     AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
 };
-use stampede_domain::{FeatureLevel, LedgerTime, limits};
+use stampede_domain::{Caller, FeatureLevel, LedgerTime, limits};
 
-use super::access::{self, caller_from_proto, caller_to_proto};
-use super::{checked, corrupt, fixed_bytes, node_keys, required};
+use super::{Stored, access, checked, corrupt, node_keys, required};
 use crate::proto::cluster_command::Command as Kind;
 use crate::proto::cluster_outcome::Outcome as OutcomeKind;
 use crate::{StorageError, proto};
@@ -18,21 +17,17 @@ const COMMAND: &str = "cluster command";
 const OUTCOME: &str = "cluster outcome";
 const RECORD: &str = "cluster record";
 
-fn copied(bytes: &[u8]) -> bytes::Bytes {
-    bytes::Bytes::copy_from_slice(bytes)
-}
-
 pub fn command_to_proto(command: &ClusterCommand) -> proto::ClusterCommand {
     let kind = match command {
         ClusterCommand::IssueToken { token, secret, valid_for_ms } => {
             Kind::IssueToken(proto::IssueToken {
-                token_id: copied(token),
-                secret_blake3: copied(secret),
+                token_id: token.store(),
+                secret_blake3: secret.store(),
                 valid_for_ms: *valid_for_ms,
             })
         }
         ClusterCommand::AdmitNode { token, joiner } => {
-            Kind::AdmitNode(proto::AdmitNode { token_id: copied(token), joiner: copied(joiner) })
+            Kind::AdmitNode(proto::AdmitNode { token_id: token.store(), joiner: joiner.store() })
         }
         ClusterCommand::RaiseLevel { level } => {
             Kind::RaiseLevel(proto::RaiseLevel { level: level.0 })
@@ -42,7 +37,7 @@ pub fn command_to_proto(command: &ClusterCommand) -> proto::ClusterCommand {
                 Kind::CreateKey(access::key_to_proto(*id, secret, holder))
             }
             AccessChange::RevokeKey { id } => {
-                Kind::RevokeKey(proto::RevokeKey { key_id: copied(id) })
+                Kind::RevokeKey(proto::RevokeKey { key_id: id.store() })
             }
             AccessChange::RevokeCertificate { public_key, revoked } => {
                 Kind::RevokeCertificate(access::revoked_to_proto((public_key, revoked)))
@@ -57,25 +52,25 @@ pub fn command_to_proto(command: &ClusterCommand) -> proto::ClusterCommand {
                 Kind::CreateExpiringKey(proto::ExpiringKey { key, expires_at_ms: expires_at.0 })
             }
             AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { id, at }) => {
-                Kind::RecordKeyUse(proto::KeyUse { key_id: copied(id), used_at_ms: at.0 })
+                Kind::RecordKeyUse(proto::KeyUse { key_id: id.store(), used_at_ms: at.0 })
             }
             AccessChange::LifeCycle(LifeCycleChange::RecordCertificateUse { public_key, seen }) => {
                 Kind::RecordCertificateUse(access::seen_to_proto((public_key, seen)))
             }
             AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => {
-                Kind::RevokeName(access::name_to_proto(revoked))
+                Kind::RevokeName(revoked.store())
             }
-            AccessChange::NodeKey(change) => Kind::NodeKey(node_keys::change_to_proto(change)),
+            AccessChange::NodeKey(change) => Kind::NodeKey(change.store()),
         },
         ClusterCommand::RecordRequest { request, .. } => {
             Kind::RecordRequest(request.as_str().to_owned())
         }
     };
-    proto::ClusterCommand { command: Some(kind), caller: command.caller().map(caller_to_proto) }
+    proto::ClusterCommand { command: Some(kind), caller: command.caller().map(Stored::store) }
 }
 
 pub fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterCommand, StorageError> {
-    let caller = command.caller.as_ref().map(caller_from_proto).transpose()?;
+    let caller: Option<Caller> = load!(COMMAND, command.caller)?;
     let change_access = |change| ClusterCommand::ChangeAccess { change, caller };
     Ok(match required(COMMAND, "command", command.command)? {
         Kind::IssueToken(issue) => {
@@ -87,14 +82,14 @@ pub fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterComma
                 ));
             }
             ClusterCommand::IssueToken {
-                token: fixed_bytes(COMMAND, "token_id", &issue.token_id)?,
-                secret: fixed_bytes(COMMAND, "secret_blake3", &issue.secret_blake3)?,
+                token: load!(COMMAND, issue.token_id)?,
+                secret: load!(COMMAND, issue.secret_blake3)?,
                 valid_for_ms: issue.valid_for_ms,
             }
         }
         Kind::AdmitNode(admit) => ClusterCommand::AdmitNode {
-            token: fixed_bytes(COMMAND, "token_id", &admit.token_id)?,
-            joiner: fixed_bytes(COMMAND, "joiner", &admit.joiner)?,
+            token: load!(COMMAND, admit.token_id)?,
+            joiner: load!(COMMAND, admit.joiner)?,
         },
         Kind::RaiseLevel(raise) => {
             ClusterCommand::RaiseLevel { level: raised_level(COMMAND, raise.level)? }
@@ -103,9 +98,9 @@ pub fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterComma
             let (id, secret, holder) = access::key_from_proto(&key)?;
             change_access(AccessChange::CreateKey { id, secret, holder })
         }
-        Kind::RevokeKey(key) => change_access(AccessChange::RevokeKey {
-            id: fixed_bytes(COMMAND, "key_id", &key.key_id)?,
-        }),
+        Kind::RevokeKey(key) => {
+            change_access(AccessChange::RevokeKey { id: load!(COMMAND, key.key_id)? })
+        }
         Kind::RevokeCertificate(revoked) => {
             let (public_key, revoked) = access::revoked_from_proto(&revoked)?;
             change_access(AccessChange::RevokeCertificate { public_key, revoked })
@@ -119,7 +114,7 @@ pub fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterComma
             )
         }
         Kind::RecordKeyUse(used) => {
-            let id = fixed_bytes(COMMAND, "key_id", &used.key_id)?;
+            let id = load!(COMMAND, used.key_id)?;
             change_access(
                 LifeCycleChange::RecordKeyUse { id, at: LedgerTime(used.used_at_ms) }.into(),
             )
@@ -128,11 +123,11 @@ pub fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterComma
             let (public_key, seen) = access::seen_from_proto(&stored)?;
             change_access(LifeCycleChange::RecordCertificateUse { public_key, seen }.into())
         }
-        Kind::RevokeName(revoked) => {
-            change_access(LifeCycleChange::RevokeName(access::name_from_proto(&revoked)?).into())
-        }
+        Kind::RevokeName(revoked) => change_access(
+            LifeCycleChange::RevokeName(Stored::load(&revoked, COMMAND, "revoke_name")?).into(),
+        ),
         Kind::NodeKey(change) => {
-            change_access(AccessChange::NodeKey(node_keys::change_from_proto(&change)?))
+            change_access(AccessChange::NodeKey(Stored::load(&change, COMMAND, "node_key")?))
         }
         Kind::RecordRequest(request) => ClusterCommand::RecordRequest {
             request: checked(COMMAND, "record_request", ShortText::new(&request))?,
@@ -199,13 +194,7 @@ pub(super) fn record_to_proto(state: &ClusterState) -> Option<proto::ClusterReco
             .iter()
             .map(access::revoked_to_proto)
             .collect(),
-        revoked_names: state
-            .access
-            .life_cycles
-            .revoked_names
-            .iter()
-            .map(access::name_to_proto)
-            .collect(),
+        revoked_names: state.access.life_cycles.revoked_names.store(),
         node_keys: node_keys::keys_to_proto(&state.access.node_keys),
         certificates: state.access.certificates.iter().map(access::seen_to_proto).collect(),
     })
@@ -214,10 +203,10 @@ pub(super) fn record_to_proto(state: &ClusterState) -> Option<proto::ClusterReco
 fn token_to_proto((id, token): (&[u8; 16], &Token)) -> proto::TokenRecord {
     let admitted = token.admitted.as_ref();
     proto::TokenRecord {
-        token_id: copied(id),
-        secret_blake3: copied(&token.secret),
+        token_id: id.store(),
+        secret_blake3: token.secret.store(),
         expires_at_ms: token.expires_at.0,
-        joiner: admitted.map(|admitted| copied(&admitted.joiner)).unwrap_or_default(),
+        joiner: admitted.map(|admitted| admitted.joiner.store()).unwrap_or_default(),
         node_id: admitted.map_or(0, |admitted| admitted.node_id),
         member: admitted.is_some_and(|admitted| admitted.was_member),
     }
@@ -241,17 +230,17 @@ fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), St
     let admitted = match record.joiner.is_empty() {
         true => None,
         false => Some(AdmittedNode {
-            joiner: fixed_bytes(RECORD, "joiner", &record.joiner)?,
+            joiner: load!(RECORD, record.joiner)?,
             node_id: node_id(RECORD, record.node_id)?,
             was_member: record.member,
         }),
     };
     let token = Token {
-        secret: fixed_bytes(RECORD, "secret_blake3", &record.secret_blake3)?,
+        secret: load!(RECORD, record.secret_blake3)?,
         expires_at: LedgerTime(record.expires_at_ms),
         admitted,
     };
-    Ok((fixed_bytes(RECORD, "token_id", &record.token_id)?, token))
+    Ok((load!(RECORD, record.token_id)?, token))
 }
 
 /// Accepts a level that this program does not support, so that the caller can report the

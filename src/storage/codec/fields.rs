@@ -69,7 +69,7 @@ impl Fields<'_> {
         self.0.splice(at..=at, encoded);
     }
 
-    pub(super) fn message(&mut self, field: u8, message: &impl Message) {
+    pub(super) fn message<M: Message>(&mut self, field: u8, message: &M) {
         self.nested(field, |fields| message.encode(fields.0).expect("a vector grows"));
     }
 

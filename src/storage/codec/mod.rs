@@ -1,6 +1,9 @@
 //! Conversion between domain types and the messages of `proto/stampede/storage/v1`, the format of
 //! the disk and the Raft log.
 //!
+//! Most types list their fields once, and `stored.rs` derives both directions from the list. The
+//! records that every sale writes have a direct writer instead (`fields.rs`).
+//!
 //! Decoding is strict, because only this module writes these bytes. A value that it never writes
 //! yields [`StorageError::Corrupt`] with the field's name, and nothing is repaired. Protobuf does
 //! not distinguish a missing number from 0. Such a number is rejected where 0 is never written
@@ -13,6 +16,9 @@
 //!
 //! Other modules validate the rest: the domain checks invariants across records, consensus checks
 //! memberships, and the log decodes its own vote and its committed and purged positions.
+
+#[macro_use]
+mod stored;
 
 mod access;
 mod audit;
@@ -35,9 +41,10 @@ mod recovery;
 mod refund;
 mod refund_command;
 mod reply;
-mod series_state;
+mod series;
 mod stamping;
 mod totals;
+mod values;
 
 use std::fmt::Display;
 
@@ -58,13 +65,10 @@ pub use record::{decode_meta, encode_meta, meta_to_proto};
 pub(crate) use record::{decode_unpaid_order, meta_from_proto};
 pub use reply::{reply_from_proto, reply_to_proto};
 use stampede_domain::names::InvalidValue;
-use stampede_domain::{
-    DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode,
-    StampNumber,
-};
+use stored::{Spread, Stored};
 
 use super::StorageError;
-use crate::{limits, proto};
+use crate::limits;
 
 /// The stored form of a record of the ledger.
 pub trait Encoding: Sized {
@@ -114,53 +118,4 @@ fn fixed_bytes<const N: usize>(
     bytes.try_into().map_err(|_| {
         corrupt(what, format_args!("{field} must have {N} bytes, has {}", bytes.len()))
     })
-}
-
-/// Decodes a range of issued stamps, and checks that its last number is valid too.
-fn serial_range(
-    what: &str,
-    series: SeriesCode,
-    first_number: u64,
-    quantity: Quantity,
-) -> Result<SerialRange, StorageError> {
-    let first = checked(what, "first_number", StampNumber::new(first_number))?;
-    let last = first_number + u64::from(quantity.get()) - 1;
-    checked(what, "last number", StampNumber::new(last))?;
-    Ok(SerialRange { series, first, quantity })
-}
-
-fn order_id(what: &str, bytes: &[u8]) -> Result<OrderId, StorageError> {
-    fixed_bytes(what, "order_id", bytes).map(OrderId::from_bytes)
-}
-
-fn order_id_bytes(id: OrderId) -> bytes::Bytes {
-    bytes::Bytes::copy_from_slice(id.as_bytes())
-}
-
-fn document(what: &str, bytes: &[u8]) -> Result<DocumentDigest, StorageError> {
-    checked(what, "document_sha256", DocumentDigest::new(bytes))
-}
-
-fn document_bytes(document: DocumentDigest) -> bytes::Bytes {
-    bytes::Bytes::copy_from_slice(document.as_bytes())
-}
-
-fn payment_name(what: &str, gateway: &str, payment_id: &str) -> Result<PaymentName, StorageError> {
-    Ok(PaymentName {
-        gateway: checked(what, "gateway", Gateway::new(gateway))?,
-        payment_id: checked(what, "payment_id", PaymentId::new(payment_id))?,
-    })
-}
-
-fn place_to_proto(place: stampede_domain::Place) -> proto::Place {
-    proto::Place { log_index: place.log_index, offset: place.offset }
-}
-
-fn place(
-    what: &str,
-    field: &str,
-    place: Option<proto::Place>,
-) -> Result<stampede_domain::Place, StorageError> {
-    let place = required(what, field, place)?;
-    Ok(stampede_domain::Place { log_index: place.log_index, offset: place.offset })
 }

@@ -1,36 +1,24 @@
 //! Encoding of the keys of the members' certificates.
 
-use bytes::Bytes;
 use stampede_domain::LedgerTime;
 use stampede_domain::access::node_keys::{NodeKey, NodeKeyChange, NodeKeys};
 
-use super::fixed_bytes;
+use super::Stored;
 use crate::{StorageError, proto};
 
 const KEY: &str = "node key";
 
-pub(super) fn change_to_proto(change: &NodeKeyChange) -> proto::NodeKeyChange {
-    proto::NodeKeyChange {
-        public_key_blake3: Bytes::copy_from_slice(&change.public_key),
-        expires_at_ms: change.expires_at.0,
-        presented_by: change.presented_by,
+stored! {
+    NodeKeyChange as proto::NodeKeyChange, "node key" {
+        public_key: public_key_blake3,
+        expires_at: expires_at_ms,
+        presented_by,
     }
-}
-
-pub(super) fn change_from_proto(
-    change: &proto::NodeKeyChange,
-) -> Result<NodeKeyChange, StorageError> {
-    let public_key = fixed_bytes(KEY, "public_key_blake3", &change.public_key_blake3)?;
-    Ok(NodeKeyChange {
-        public_key,
-        expires_at: LedgerTime(change.expires_at_ms),
-        presented_by: change.presented_by,
-    })
 }
 
 pub(super) fn keys_to_proto(keys: &NodeKeys) -> Vec<proto::NodeKeyRecord> {
     let records = keys.0.iter().map(|(public_key, key)| proto::NodeKeyRecord {
-        public_key_blake3: Bytes::copy_from_slice(public_key),
+        public_key_blake3: public_key.store(),
         expires_at_ms: key.expires_at.0,
         holders: key.holders.iter().copied().collect(),
         users: key.users.iter().copied().collect(),
@@ -47,7 +35,7 @@ pub(super) fn keys_from_proto(records: &[proto::NodeKeyRecord]) -> Result<NodeKe
             users: record.users.iter().copied().collect(),
             is_refused: record.refused,
         };
-        Ok((fixed_bytes(KEY, "public_key_blake3", &record.public_key_blake3)?, key))
+        Ok((load!(KEY, record.public_key_blake3)?, key))
     });
     keys.collect::<Result<_, StorageError>>().map(NodeKeys)
 }
@@ -67,9 +55,9 @@ mod tests {
         for (change, rest) in
             [(presented, "1803"), (NodeKeyChange { presented_by: None, ..presented }, "")]
         {
-            let stored = change_to_proto(&change);
+            let stored: proto::NodeKeyChange = change.store();
             assert_eq!(hex::encode(stored.encode_to_vec()), format!("{key_and_expiry}{rest}"));
-            assert_eq!(change_from_proto(&stored).unwrap(), change);
+            assert_eq!(NodeKeyChange::load(&stored, KEY, "").unwrap(), change);
             keys.apply(change, LedgerTime(1));
         }
         let stored = keys_to_proto(&keys);

@@ -1,20 +1,16 @@
 //! Encoding of payments and their reversals and failed transfers.
 
-use prost::Message as _;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::failure::FailedTransfer;
 use stampede_domain::{
-    LedgerTime, OrderId, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah,
-    SettlementReference,
+    OrderId, Payment, PaymentName, Reversal, ReversalKind, ReversedAmount, ReversedPayment,
 };
 
-use super::command::paid_amount;
 use super::fields::Fields;
 use super::reply::{payment_outcome, write_payment_outcome};
-use super::{
-    Encoding, checked, corrupt, message, order_id, order_id_bytes, payment_name, place,
-    place_to_proto, required,
-};
+use super::values::{paid, payment_name};
+use super::{Encoding, Stored, append, corrupt, fixed_bytes, message};
+use crate::proto::{reverse_payment, stated_amount};
 use crate::{StorageError, proto};
 
 impl Encoding for Payment {
@@ -29,19 +25,21 @@ impl Encoding for Payment {
         record.number(10, self.recorded_at.0);
         record.number(11, self.fee.as_idr());
         self.aliases.iter().for_each(|alias| record.bytes(12, alias.as_str()));
-        self.reversals.iter().for_each(|reversal| record.message(13, &reversal_to_proto(reversal)));
+        for reversal in &self.reversals {
+            record.message::<proto::Reversal>(13, &reversal.store());
+        }
         record.number(14, self.lost.as_idr());
-        record.bytes(15, method_name(self.method));
+        record.bytes(15, self.method.map(PaymentMethod::name).unwrap_or_default());
         // These rare fields have the highest numbers, so prost can encode them as a second message.
         // Protobuf reads concatenated messages as one.
         if !(self.disputes.is_empty() && self.failures.is_empty() && self.paid_links.is_empty()) {
-            let [disputes, paid_links] = [&self.disputes, &self.paid_links]
-                .map(|all| all.iter().map(ToString::to_string).collect());
-            let failures = self.failures.iter().map(failure_to_proto).collect();
-            bytes.extend(
-                proto::PaymentRecord { disputes, failures, paid_links, ..Default::default() }
-                    .encode_to_vec(),
-            );
+            let rare = proto::PaymentRecord {
+                disputes: self.disputes.store(),
+                failures: self.failures.store(),
+                paid_links: self.paid_links.store(),
+                ..Default::default()
+            };
+            append(bytes, &rare);
         }
     }
 
@@ -61,30 +59,22 @@ impl Encoding for Payment {
                 format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr),
             ));
         }
-        let references = |all: &[String]| {
-            all.iter()
-                .map(|it| checked(what, "reference", SettlementReference::new(it)))
-                .collect::<Result<_, _>>()
-        };
+
         Ok(Payment {
             name: payment_name(what, &record.gateway, &record.payment_id)?,
-            order: order_id(what, &record.order_id)?,
-            amount: paid_amount(what, record.amount_idr)?,
+            order: load!(what, record.order_id)?,
+            amount: paid::load(&record.amount_idr, what, "amount_idr")?,
             outcome,
-            recorded: place(what, "recorded", record.recorded)?,
-            recorded_at: LedgerTime(record.recorded_at_ms),
-            fee: Rupiah::from_idr(record.fee_idr),
-            aliases: payment_ids(what, "aliases", &record.aliases)?,
-            reversals: record
-                .reversals
-                .iter()
-                .map(reversal_from_proto)
-                .collect::<Result<_, _>>()?,
-            lost: Rupiah::from_idr(record.lost_idr),
-            method: method(what, &record.method)?,
-            disputes: references(&record.disputes)?,
-            paid_links: references(&record.paid_links)?,
-            failures: record.failures.iter().map(failure_from_proto).collect::<Result<_, _>>()?,
+            recorded: load!(what, record.recorded)?,
+            recorded_at: load!(what, record.recorded_at_ms)?,
+            fee: load!(what, record.fee_idr)?,
+            aliases: load!(what, record.aliases)?,
+            reversals: load!(what, record.reversals)?,
+            lost: load!(what, record.lost_idr)?,
+            method: load!(what, record.method)?,
+            disputes: Stored::load(&record.disputes, what, "reference")?,
+            paid_links: Stored::load(&record.paid_links, what, "reference")?,
+            failures: load!(what, record.failures)?,
         })
     }
 }
@@ -99,104 +89,103 @@ struct OrderField {
 /// Decodes only the id of the order that a payment is for.
 pub(crate) fn decode_order_of_payment(bytes: &[u8]) -> Result<OrderId, StorageError> {
     let what = "payment record";
-    order_id(what, &message::<OrderField>(what, bytes)?.order_id)
+    let OrderField { order_id } = message(what, bytes)?;
+    fixed_bytes(what, "order_id", &order_id).map(OrderId::from_bytes)
 }
 
-pub(super) fn method_name(method: Option<PaymentMethod>) -> &'static str {
-    method.map(PaymentMethod::name).unwrap_or_default()
-}
+impl Stored<String> for PaymentMethod {
+    fn store(&self) -> String {
+        self.name().to_owned()
+    }
 
-pub(super) fn method(what: &str, name: &str) -> Result<Option<PaymentMethod>, StorageError> {
-    let unknown = |_| corrupt(what, format_args!("method {name:?} is unknown"));
-    (!name.is_empty()).then(|| name.parse().map_err(unknown)).transpose()
-}
-
-pub(super) fn failure_to_proto(failure: &FailedTransfer) -> proto::FailedTransfer {
-    proto::FailedTransfer {
-        reference: failure.reference.to_string(),
-        reversal: failure.reversal.as_ref().map(reversal_to_proto),
-        amount_idr: failure.amount.as_idr(),
-        made_due_idr: failure.made_due.as_idr(),
-        newly_owed_idr: failure.newly_owed.as_idr(),
-        place: Some(place_to_proto(failure.place)),
-        at_ms: failure.at.0,
+    fn load(name: &String, what: &str, _: &str) -> Result<Self, StorageError> {
+        name.parse().map_err(|_| corrupt(what, format_args!("method {name:?} is unknown")))
     }
 }
 
-pub(super) fn failure_from_proto(
-    failure: &proto::FailedTransfer,
-) -> Result<FailedTransfer, StorageError> {
-    let what = "failed transfer";
-    Ok(FailedTransfer {
-        reference: checked(what, "reference", SettlementReference::new(&failure.reference))?,
-        reversal: failure.reversal.as_ref().map(reversal_from_proto).transpose()?,
-        amount: Rupiah::from_idr(failure.amount_idr),
-        made_due: Rupiah::from_idr(failure.made_due_idr),
-        newly_owed: Rupiah::from_idr(failure.newly_owed_idr),
-        place: place(what, "place", failure.place)?,
-        at: LedgerTime(failure.at_ms),
-    })
-}
-
-pub(super) fn payment_ids(
-    what: &str,
-    field: &str,
-    ids: &[String],
-) -> Result<Vec<PaymentId>, StorageError> {
-    ids.iter().map(|id| checked(what, field, PaymentId::new(id))).collect()
-}
-
-pub(super) const fn reversal_kind(is_chargeback: bool) -> ReversalKind {
-    if is_chargeback { ReversalKind::Chargeback } else { ReversalKind::Refund }
-}
-
-fn reversal_to_proto(reversal: &Reversal) -> proto::Reversal {
-    proto::Reversal {
-        reference: reversal.reference.to_string(),
-        is_chargeback: reversal.kind == ReversalKind::Chargeback,
-        amount_idr: reversal.amount.as_idr(),
-        refund_part_idr: reversal.refund_part.as_idr(),
-        settles_refund: reversal.settles_refund,
-        stamps_voided: reversal.stamps_voided,
-        voids_order: reversal.voids_order,
-        loss_idr: reversal.loss.as_idr(),
-        place: Some(place_to_proto(reversal.place)),
-        at_ms: reversal.at.0,
+stored! {
+    FailedTransfer as proto::FailedTransfer, "failed transfer" {
+        reference,
+        reversal,
+        amount: amount_idr,
+        made_due: made_due_idr,
+        newly_owed: newly_owed_idr,
+        place,
+        at: at_ms,
     }
 }
 
-fn reversal_from_proto(reversal: &proto::Reversal) -> Result<Reversal, StorageError> {
-    let what = "reversal";
-    Ok(Reversal {
-        reference: checked(what, "reference", SettlementReference::new(&reversal.reference))?,
-        kind: reversal_kind(reversal.is_chargeback),
-        amount: paid_amount(what, reversal.amount_idr)?,
-        refund_part: Rupiah::from_idr(reversal.refund_part_idr),
-        settles_refund: reversal.settles_refund,
-        stamps_voided: reversal.stamps_voided,
-        voids_order: reversal.voids_order,
-        loss: Rupiah::from_idr(reversal.loss_idr),
-        place: place(what, "place", reversal.place)?,
-        at: LedgerTime(reversal.at_ms),
-    })
-}
-
-pub(super) fn reversed_to_proto(reversed: &ReversedPayment) -> proto::PaymentReversed {
-    proto::PaymentReversed {
-        gateway: reversed.payment.gateway.to_string(),
-        payment_id: reversed.payment.payment_id.to_string(),
-        order_id: order_id_bytes(reversed.order),
-        reversal: Some(reversal_to_proto(&reversed.reversal)),
+stored! {
+    Reversal as proto::Reversal, "reversal" {
+        reference,
+        kind: is_chargeback,
+        amount: amount_idr with paid,
+        refund_part: refund_part_idr,
+        settles_refund,
+        stamps_voided,
+        voids_order,
+        loss: loss_idr,
+        place,
+        at: at_ms,
     }
 }
 
-pub(super) fn reversed_from_proto(
-    reversed: &proto::PaymentReversed,
-) -> Result<ReversedPayment, StorageError> {
-    let what = "reversed payment";
-    Ok(ReversedPayment {
-        payment: payment_name(what, &reversed.gateway, &reversed.payment_id)?,
-        order: order_id(what, &reversed.order_id)?,
-        reversal: reversal_from_proto(required(what, "reversal", reversed.reversal.as_ref())?)?,
-    })
+stored! {
+    ReversedPayment as proto::PaymentReversed, "reversed payment" {
+        payment: PaymentName { gateway, payment_id },
+        order: order_id,
+        reversal,
+    }
 }
+
+impl Stored<bool> for ReversalKind {
+    fn store(&self) -> bool {
+        *self == Self::Chargeback
+    }
+
+    fn load(is_chargeback: &bool, _: &str, _: &str) -> Result<Self, StorageError> {
+        Ok(if *is_chargeback { Self::Chargeback } else { Self::Refund })
+    }
+}
+
+/// Two messages have a `oneof` for the amount. It is not set if the whole payment is reversed.
+macro_rules! reversed_amount {
+    ($($message:ident),*) => {
+        $(impl Stored<Option<$message::Amount>> for ReversedAmount {
+            fn store(&self) -> Option<$message::Amount> {
+                match self {
+                    Self::Part(part) => Some($message::Amount::PartIdr(part.store())),
+                    Self::Total(total) => Some($message::Amount::TotalIdr(total.store())),
+                    Self::Whole => None,
+                }
+            }
+
+            fn load(
+                stored: &Option<$message::Amount>,
+                what: &str,
+                _: &str,
+            ) -> Result<Self, StorageError> {
+                let amount = |idr| paid::load(idr, what, "amount_idr");
+                match stored {
+                    Some($message::Amount::PartIdr(idr)) => amount(idr).map(Self::Part),
+                    Some($message::Amount::TotalIdr(idr)) => amount(idr).map(Self::Total),
+                    None => Ok(Self::Whole),
+                }
+            }
+        })*
+    };
+}
+
+reversed_amount!(reverse_payment, stated_amount);
+
+impl Stored<proto::StatedAmount> for ReversedAmount {
+    fn store(&self) -> proto::StatedAmount {
+        proto::StatedAmount { amount: self.store() }
+    }
+
+    fn load(stated: &proto::StatedAmount, what: &str, _: &str) -> Result<Self, StorageError> {
+        load!(what, stated.amount)
+    }
+}
+
+never_missing!(ReversedAmount as proto::StatedAmount);

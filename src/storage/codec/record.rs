@@ -1,107 +1,14 @@
-//! Encoding of series, orders and the ledger's metadata.
+//! Encoding of orders and of the ledger's metadata.
 
 use prost::Message;
-use stampede_domain::series::SeriesRecovery;
-use stampede_domain::{
-    AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series,
-    SeriesCode,
-};
+use stampede_domain::{Issue, LedgerTime, Order, OrderState, Place, Quantity, Revoked, SeriesCode};
 
-use super::command::{paid_amount, series_terms};
 use super::fields::Fields;
-use super::reply::{gap_from_proto, gap_to_proto};
-use super::{
-    Encoding, append, checked, corrupt, fixed_bytes, message, order_id, payment_name, place,
-    place_to_proto, required, serial_range, series_state,
-};
+use super::values::{paid, payment_name, serial_range};
+use super::{Encoding, Stored, corrupt, fixed_bytes, message, required};
 use crate::audit_record::AuditHash;
 use crate::proto::order_record::State;
 use crate::{LedgerMeta, StateDigest, StorageError, proto};
-
-impl Encoding for Series {
-    fn write(&self, bytes: &mut Vec<u8>) {
-        let record = proto::SeriesRecord {
-            series_code: self.code.as_str().to_owned(),
-            first_number: self.first_number.get(),
-            capacity: self.capacity,
-            face_value_idr: self.face_value.as_idr(),
-            payment_window_ms: self.payment_window_ms,
-            key_check: bytes::Bytes::copy_from_slice(&self.key_check),
-            origin: super::command::origin_to_proto(self.origin),
-            issued: self.issued,
-            reserved: self.reserved,
-            voided: self.voided,
-            opened: Some(place_to_proto(self.opened)),
-            gaps: self.gaps.iter().copied().map(gap_to_proto).collect(),
-            ceiling: self.recovery.ceiling,
-            replacements: self.recovery.replacements,
-            restored: self.recovery.restored,
-            setting: self.setting.map(series_state::setting_to_proto),
-        };
-        append(bytes, &record);
-    }
-
-    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
-        let what = "series record";
-        let record: proto::SeriesRecord = message(what, bytes)?;
-        let terms = proto::OpenSeries {
-            series_code: record.series_code,
-            first_number: record.first_number,
-            capacity: record.capacity,
-            face_value_idr: record.face_value_idr,
-            payment_window_ms: record.payment_window_ms,
-            key_check: record.key_check,
-            floor: None,
-            origin: record.origin,
-        };
-        let terms = series_terms(what, &terms)?;
-        // `Series::free` subtracts the used stamps from the capacity, so reject a record that would
-        // make the subtraction underflow.
-        let proto::SeriesRecord {
-            issued,
-            voided,
-            reserved,
-            capacity,
-            ceiling,
-            replacements,
-            restored,
-            ..
-        } = record;
-        // Do not count the serials that receipts put back. They lie inside the gaps, so they use none
-        // of the remaining capacity.
-        let taken = (u128::from(issued) + u128::from(voided))
-            .checked_sub(restored.into())
-            .map(|it| it + u128::from(replacements));
-        let Some(taken) = taken.filter(|taken| taken + u128::from(reserved) <= capacity.into())
-        else {
-            let cause = format_args!(
-                "{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps"
-            );
-            return Err(corrupt(what, cause));
-        };
-        let opened = place(what, "opened", record.opened)?;
-        let gaps: Vec<SerialGap> =
-            record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
-        let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
-        let skipped_min = u128::from(restored);
-        let skipped_max = u128::from(capacity) - taken;
-        let gaps_fit = (skipped_min..=skipped_max).contains(&skipped);
-        if !gaps_fit || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first) {
-            return Err(corrupt(what, "its gaps overlap, or exceed its capacity"));
-        }
-        let recovery = SeriesRecovery { ceiling, replacements, restored };
-        let setting = record.setting.map(series_state::setting_from_proto).transpose()?;
-        Ok(Series {
-            issued,
-            voided,
-            reserved,
-            gaps,
-            recovery,
-            setting,
-            ..Series::opened(&terms, opened)
-        })
-    }
-}
 
 impl Encoding for Order {
     fn write(&self, bytes: &mut Vec<u8>) {
@@ -114,17 +21,15 @@ impl Encoding for Order {
         record.place(6, self.placed);
         record.number(7, self.placed_at.0);
         record.number(8, self.expires_at.0);
-        let ended = |place, at: LedgerTime| proto::Ended {
-            place: Some(place_to_proto(place)),
-            at_ms: at.0,
-        };
+        let ended =
+            |place: &Place, at: &LedgerTime| proto::Ended { place: place.store(), at_ms: at.0 };
         match &self.state {
             OrderState::AwaitingPayment => record.message(9, &proto::Awaiting {}),
             OrderState::Issued { issue, stamped } => {
                 record.nested(10, |issued| write_issue(issued, issue, *stamped))
             }
-            OrderState::Cancelled { place, at } => record.message(11, &ended(*place, *at)),
-            OrderState::Expired { place, at } => record.message(12, &ended(*place, *at)),
+            OrderState::Cancelled { place, at } => record.message(11, &ended(place, at)),
+            OrderState::Expired { place, at } => record.message(12, &ended(place, at)),
             OrderState::Voided { issue, place, at } => record.nested(13, |voided| {
                 voided.nested(1, |issued| write_issue(issued, issue, 0));
                 voided.place(2, *place);
@@ -132,7 +37,7 @@ impl Encoding for Order {
             }),
         }
         if let Some(revoked) = self.revoked {
-            record.message(14, &proto::Revoked { stamps: revoked.stamps, at_ms: revoked.at.0 });
+            record.message::<proto::Revoked>(14, &revoked.store());
         }
         if let Some(portal) = &self.portal {
             record.bytes(15, portal.as_str());
@@ -145,8 +50,8 @@ impl Encoding for Order {
         let what = "order record";
         let record: proto::OrderRecord = message(what, bytes)?;
         let state = required(what, "state", record.state)?;
-        let series = checked(what, "series_code", SeriesCode::new(&record.series_code))?;
-        let quantity = checked(what, "quantity", Quantity::new(record.quantity))?;
+        let series = load!(what, record.series_code)?;
+        let quantity: Quantity = load!(what, record.quantity)?;
         let state = match state {
             State::Awaiting(proto::Awaiting {}) => OrderState::AwaitingPayment,
             State::Issued(issued) if issued.stamped > quantity.get() => {
@@ -165,22 +70,22 @@ impl Encoding for Order {
                 let issue = issue(what, series, quantity, &issued)?;
                 OrderState::Voided {
                     issue,
-                    place: place(what, "voided.place", voided.place)?,
+                    place: Stored::load(&voided.place, what, "voided.place")?,
                     at: LedgerTime(voided.at_ms),
                 }
             }
             State::Cancelled(ended) => OrderState::Cancelled {
-                place: place(what, "cancelled.place", ended.place)?,
+                place: Stored::load(&ended.place, what, "cancelled.place")?,
                 at: LedgerTime(ended.at_ms),
             },
             State::Expired(ended) => OrderState::Expired {
-                place: place(what, "expired.place", ended.place)?,
+                place: Stored::load(&ended.place, what, "expired.place")?,
                 at: LedgerTime(ended.at_ms),
             },
         };
-        // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
-        // the sum saturates. The exception is an order that a receipt has put back: it never awaited
-        // payment, so its window is empty.
+        // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`,
+        // so the sum saturates. The exception is an order that a receipt has put back: it never
+        // awaited payment, so its window is empty.
         let expires_at_ms_min =
             record.placed_at_ms.saturating_add(stampede_domain::limits::PAYMENT_WINDOW_MS_MIN);
         let is_put_back = record.expires_at_ms == record.placed_at_ms
@@ -193,21 +98,19 @@ impl Encoding for Order {
             return Err(corrupt(what, cause));
         }
         let order = Order {
-            id: order_id(what, &record.order_id)?,
-            account: checked(what, "account_id", AccountId::new(&record.account_id))?,
+            id: load!(what, record.order_id)?,
+            account: load!(what, record.account_id)?,
             series,
             quantity,
-            amount: paid_amount(what, record.amount_idr)?,
-            placed: place(what, "placed", record.placed)?,
+            amount: paid::load(&record.amount_idr, what, "amount_idr")?,
+            placed: load!(what, record.placed)?,
             placed_at: LedgerTime(record.placed_at_ms),
             expires_at: LedgerTime(record.expires_at_ms),
             reserved_until: LedgerTime(record.expires_at_ms.saturating_add(record.reserved_for_ms)),
             is_void_refused: record.is_void_refused,
             state,
-            revoked: record
-                .revoked
-                .map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
-            portal: super::portal::optional_name(what, &record.portal)?,
+            revoked: load!(what, record.revoked)?,
+            portal: load!(what, record.portal)?,
         };
         // `Order::valid_stamps` subtracts the revoked stamps from the quantity, which must not
         // underflow.
@@ -219,6 +122,10 @@ impl Encoding for Order {
             _ => Ok(order),
         }
     }
+}
+
+stored! {
+    Revoked as proto::Revoked { stamps, at: at_ms }
 }
 
 /// The field of an `OrderRecord` that is set while the order awaits payment.
@@ -252,7 +159,7 @@ fn issue(
     Ok(Issue {
         first: serial_range(what, series, issued.first_number, quantity)?.first,
         paid_by: payment_name(what, &issued.gateway, &issued.payment_id)?,
-        place: place(what, "issued.place", issued.place)?,
+        place: Stored::load(&issued.place, what, "issued.place")?,
         at: LedgerTime(issued.at_ms),
     })
 }
@@ -262,8 +169,8 @@ pub fn meta_to_proto(meta: &LedgerMeta) -> proto::LedgerMeta {
     proto::LedgerMeta {
         applied: meta.applied,
         membership: meta.membership.clone(),
-        digest: bytes::Bytes::copy_from_slice(&meta.digest.to_bytes()),
-        audit_head: bytes::Bytes::copy_from_slice(meta.audit_head.as_bytes()),
+        digest: meta.digest.to_bytes().store(),
+        audit_head: meta.audit_head.as_bytes().store(),
         cluster: super::cluster::record_to_proto(&meta.cluster),
     }
 }

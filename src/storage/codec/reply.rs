@@ -1,17 +1,11 @@
 //! Encoding of the ledger's replies, for audit records and for responses between peers.
 
-use stampede_domain::{
-    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange,
-    SeriesCode, StampNumber,
-};
+use stampede_domain::{Outcome, PaymentOutcome, Quantity, Refusal, Reply, SerialRange, SeriesCode};
 
-use super::correction::{correction_from_proto, correction_to_proto};
 use super::fields::Fields;
-use super::payment::{reversed_from_proto, reversed_to_proto};
 use super::stamping::write_serial;
-use super::{
-    checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required, serial_range,
-};
+use super::values::serial_range;
+use super::{Stored, checked, corrupt};
 use crate::proto::reply::Outcome as Kind;
 use crate::{StorageError, proto};
 
@@ -19,64 +13,42 @@ const WHAT: &str = "reply";
 
 #[must_use]
 pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
-    let outcome = match &reply.outcome {
-        Outcome::SeriesOpened => Kind::SeriesOpened(proto::SeriesOpened {}),
-        Outcome::SeriesStateSet => Kind::SeriesStateSet(proto::Done {}),
-        Outcome::OrderPlaced { amount, expires_at } => Kind::OrderPlaced(proto::OrderPlaced {
-            amount_idr: amount.as_idr(),
-            expires_at_ms: expires_at.0,
-        }),
-        Outcome::PaymentRecorded(outcome) => Kind::PaymentRecorded(recorded_to_proto(outcome)),
-        Outcome::PaymentReversed(reversed) => {
-            Kind::PaymentReversed(Box::new(reversed_to_proto(reversed)))
-        }
-        Outcome::EntryCorrected(correction) => {
-            Kind::EntryCorrected(Box::new(correction_to_proto(correction)))
-        }
-        Outcome::Recovery(outcome) => {
-            Kind::Recovery(Box::new(super::recovery::outcome_to_proto(outcome)))
-        }
-        Outcome::Refund(outcome) => {
-            Kind::Refund(Box::new(super::refund_command::outcome_to_proto(outcome)))
-        }
-        Outcome::OrderCancelled => Kind::OrderCancelled(proto::OrderCancelled {}),
-        Outcome::OrderVoided { refund } => {
-            Kind::OrderVoided(proto::OrderVoided { refund_idr: refund.as_idr() })
-        }
-        Outcome::DocumentStamped { series, number } => {
-            Kind::DocumentStamped(proto::DocumentStamped {
-                series_code: series.as_str().to_owned(),
-                number: number.get(),
-            })
-        }
-        Outcome::StampedFromAccount { order, series, number } => {
-            Kind::StampedFromAccount(proto::StampedFromAccount {
-                order_id: order_id_bytes(*order),
-                series_code: series.as_str().to_owned(),
-                number: number.get(),
-            })
-        }
-        Outcome::SealRecorded { count } => {
-            Kind::SealRecorded(proto::SealRecorded { count: *count })
-        }
-        Outcome::PortalUpdated => Kind::PortalUpdated(proto::Done {}),
-        Outcome::RefundSettled => Kind::RefundSettled(proto::RefundSettled {}),
-        Outcome::PolicySet => Kind::PolicySet(proto::PolicySet {}),
-        Outcome::OrdersExpired { count } => {
-            Kind::OrdersExpired(proto::OrdersExpired { count: *count })
-        }
-        Outcome::RestoreRecorded => Kind::RestoreRecorded(proto::RestoreRecorded {}),
-        Outcome::SerialsSkipped(gap) => Kind::SerialsSkipped(gap_to_proto(*gap)),
-        Outcome::SerialKeyRotated => Kind::SerialKeyRotated(proto::SerialKeyRotated {}),
-        Outcome::Refused(refusal) => Kind::Refused(proto::Refused {
-            reason: refusal.reason().to_owned(),
-            field: refusal.field().unwrap_or_default().to_owned(),
-        }),
-    };
-    proto::Reply {
-        place: Some(place_to_proto(reply.place)),
-        replayed: reply.replayed,
-        outcome: Some(outcome),
+    reply.store()
+}
+
+/// # Errors
+/// [`StorageError::Corrupt`] names the invalid field.
+pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
+    Stored::load(reply, WHAT, "")
+}
+
+stored! {
+    Reply as proto::Reply { place, replayed, outcome }
+}
+
+stored_variants! {
+    Outcome as Kind {
+        SeriesOpened {},
+        SeriesStateSet {},
+        OrderPlaced { amount: amount_idr, expires_at: expires_at_ms },
+        PaymentRecorded(0),
+        PaymentReversed(0),
+        EntryCorrected(0),
+        Recovery(0),
+        Refund(0),
+        OrderCancelled {},
+        OrderVoided { refund: refund_idr },
+        DocumentStamped { series: series_code, number },
+        StampedFromAccount { order: order_id, series: series_code, number },
+        SealRecorded { count },
+        PortalUpdated {},
+        RefundSettled {},
+        PolicySet {},
+        OrdersExpired { count },
+        RestoreRecorded {},
+        SerialsSkipped(0),
+        SerialKeyRotated {},
+        Refused(0),
     }
 }
 
@@ -141,88 +113,21 @@ pub(super) fn write_payment_outcome(fields: &mut Fields<'_>, first: u8, outcome:
     }
 }
 
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
-    let place = place(WHAT, "place", reply.place)?;
-    let outcome = match required(WHAT, "outcome", reply.outcome.as_ref())? {
-        Kind::SeriesOpened(_) => Outcome::SeriesOpened,
-        Kind::SeriesStateSet(_) => Outcome::SeriesStateSet,
-        Kind::OrderPlaced(placed) => Outcome::OrderPlaced {
-            amount: Rupiah::from_idr(placed.amount_idr),
-            expires_at: LedgerTime(placed.expires_at_ms),
-        },
-        Kind::PaymentRecorded(recorded) => {
-            Outcome::PaymentRecorded(recorded_from_proto(WHAT, recorded)?)
+impl Stored<proto::PaymentRecorded> for PaymentOutcome {
+    fn store(&self) -> proto::PaymentRecorded {
+        let (outcome, serials) = payment_outcome_to_proto(self);
+        proto::PaymentRecorded {
+            outcome: outcome.into(),
+            series_code: serials.map(|serials| serials.series).store(),
+            first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
+            quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
         }
-        Kind::PaymentReversed(reversed) => {
-            Outcome::PaymentReversed(Box::new(reversed_from_proto(reversed)?))
-        }
-        Kind::EntryCorrected(correction) => {
-            Outcome::EntryCorrected(Box::new(correction_from_proto(correction)?))
-        }
-        Kind::Recovery(outcome) => super::recovery::outcome_from_proto(outcome)?.into(),
-        Kind::Refund(outcome) => super::refund_command::outcome_from_proto(outcome)?.into(),
-        Kind::OrderCancelled(_) => Outcome::OrderCancelled,
-        Kind::OrderVoided(voided) => {
-            Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) }
-        }
-        Kind::DocumentStamped(stamped) => Outcome::DocumentStamped {
-            series: checked(WHAT, "series_code", SeriesCode::new(&stamped.series_code))?,
-            number: checked(WHAT, "number", StampNumber::new(stamped.number))?,
-        },
-        Kind::StampedFromAccount(stamped) => Outcome::StampedFromAccount {
-            order: order_id(WHAT, &stamped.order_id)?,
-            series: checked(WHAT, "series_code", SeriesCode::new(&stamped.series_code))?,
-            number: checked(WHAT, "number", StampNumber::new(stamped.number))?,
-        },
-        Kind::SealRecorded(recorded) => Outcome::SealRecorded { count: recorded.count },
-        Kind::PortalUpdated(_) => Outcome::PortalUpdated,
-        Kind::RefundSettled(_) => Outcome::RefundSettled,
-        Kind::PolicySet(_) => Outcome::PolicySet,
-        Kind::OrdersExpired(expired) => Outcome::OrdersExpired { count: expired.count },
-        Kind::RestoreRecorded(_) => Outcome::RestoreRecorded,
-        Kind::SerialsSkipped(gap) => Outcome::SerialsSkipped(gap_from_proto(WHAT, *gap)?),
-        Kind::SerialKeyRotated(_) => Outcome::SerialKeyRotated,
-        Kind::Refused(refused) => Outcome::Refused(refusal(refused)?),
-    };
-    Ok(Reply { place, replayed: reply.replayed, outcome })
-}
-
-pub(super) const fn gap_to_proto(gap: SerialGap) -> proto::SerialGap {
-    proto::SerialGap { first_number: gap.first, end_number: gap.end }
-}
-
-pub(super) fn gap_from_proto(what: &str, gap: proto::SerialGap) -> Result<SerialGap, StorageError> {
-    let proto::SerialGap { first_number: first, end_number: end } = gap;
-    if first <= end {
-        Ok(SerialGap { first, end })
-    } else {
-        Err(corrupt(what, format_args!("has a gap from {first} to {end}")))
     }
-}
 
-pub(super) fn recorded_to_proto(outcome: &PaymentOutcome) -> proto::PaymentRecorded {
-    let (outcome, serials) = payment_outcome_to_proto(outcome);
-    proto::PaymentRecorded {
-        outcome: outcome.into(),
-        series_code: serials.map(|serials| serials.series.as_str().to_owned()).unwrap_or_default(),
-        first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
-        quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
+    fn load(stored: &proto::PaymentRecorded, what: &str, _: &str) -> Result<Self, StorageError> {
+        let proto::PaymentRecorded { outcome, series_code, first_number, quantity } = stored;
+        payment_outcome(what, *outcome, series_code, *first_number, *quantity)
     }
-}
-
-pub(super) fn recorded_from_proto(
-    what: &str,
-    recorded: &proto::PaymentRecorded,
-) -> Result<PaymentOutcome, StorageError> {
-    payment_outcome(
-        what,
-        recorded.outcome,
-        &recorded.series_code,
-        recorded.first_number,
-        recorded.quantity,
-    )
 }
 
 fn payment_outcome_to_proto(
@@ -291,25 +196,34 @@ const FIELDS: [&str; 20] = [
     "document_sha256",
 ];
 
-fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
-    let known = Refusal::of_reason(&refused.reason, "");
-    let refusal =
-        known.ok_or_else(|| corrupt(WHAT, format_args!("unknown reason {:?}", refused.reason)))?;
-    if refusal.field().is_none() {
-        return Ok(refusal);
+impl Stored<proto::Refused> for Refusal {
+    fn store(&self) -> proto::Refused {
+        proto::Refused {
+            reason: self.reason().to_owned(),
+            field: self.field().unwrap_or_default().to_owned(),
+        }
     }
-    let mut fields = FIELDS.into_iter().chain([Refusal::CORRECTION_FIELD]);
-    let known = fields.find(|field| *field == refused.field);
-    let field =
-        known.ok_or_else(|| corrupt(WHAT, format_args!("unknown field {:?}", refused.field)))?;
-    Ok(Refusal::of_reason(&refused.reason, field).expect("the reason is known"))
+
+    fn load(refused: &proto::Refused, what: &str, _: &str) -> Result<Self, StorageError> {
+        let known = Self::of_reason(&refused.reason, "");
+        let refusal = known
+            .ok_or_else(|| corrupt(what, format_args!("unknown reason {:?}", refused.reason)))?;
+        if refusal.field().is_none() {
+            return Ok(refusal);
+        }
+        let mut fields = FIELDS.into_iter().chain([Self::CORRECTION_FIELD]);
+        let known = fields.find(|field| *field == refused.field);
+        let field = known
+            .ok_or_else(|| corrupt(what, format_args!("unknown field {:?}", refused.field)))?;
+        Ok(Self::of_reason(&refused.reason, field).expect("the reason is known"))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use std::iter::successors;
 
-    use stampede_domain::Place;
+    use stampede_domain::{LedgerTime, Place, Rupiah, SerialGap, StampNumber};
 
     use super::*;
 
@@ -397,6 +311,10 @@ mod tests {
             assert_eq!(written, generated);
             assert_eq!(reply_from_proto(&reply_to_proto(&reply)), Ok(reply));
         }
+    }
+
+    fn refusal(stored: &proto::Refused) -> Result<Refusal, StorageError> {
+        Refusal::load(stored, WHAT, "refused")
     }
 
     #[test]

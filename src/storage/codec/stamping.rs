@@ -1,20 +1,10 @@
-//! Encoding of stampings, which bind a stamp to a document, of their seals, and of the commands
-//! that make them.
+//! Encoding of stampings, which bind a stamp to a document, and of their seals.
 
-use stampede_domain::stamping::{
-    DocumentRef, Seal, SealedFile, Seals, SerialOrigin, StampSource, StampingRecovery,
-};
-use stampede_domain::{
-    AccountId, Action, DocumentDigest, LedgerTime, SeriesCode, StampNumber, Stamping,
-};
+use stampede_domain::stamping::{Seal, SealedFile, Seals, SerialOrigin, StampingRecovery};
+use stampede_domain::{SeriesCode, StampNumber, Stamping};
 
 use super::fields::Fields;
-use super::{
-    Encoding, append, checked, corrupt, document, document_bytes, message, order_id,
-    order_id_bytes, place, place_to_proto, required,
-};
-use crate::proto::command::Command as Kind;
-use crate::proto::stamp_with_reference::Source;
+use super::{Encoding, Stored, corrupt, message, required};
 use crate::{StorageError, proto};
 
 impl Encoding for Stamping {
@@ -53,22 +43,22 @@ impl Encoding for Stamping {
         };
         let mut recovery = StampingRecovery { origin, ..StampingRecovery::default() };
         for (nth, other) in record.other_serials.iter().enumerate() {
-            let series = checked(what, "other_serials", SeriesCode::new(&other.series_code))?;
-            let number = checked(what, "other_serials", StampNumber::new(other.number))?;
+            let series = Stored::load(&other.series_code, what, "other_serials")?;
+            let number = Stored::load(&other.number, what, "other_serials")?;
             let Some(slot) = recovery.others.get_mut(nth) else {
                 return Err(corrupt(what, "has too many other_serials"));
             };
             *slot = Some((series, number));
         }
         Ok(Stamping {
-            order: order_id(what, &record.order_id)?,
-            document: document(what, &record.document_sha256)?,
-            series: checked(what, "series_code", SeriesCode::new(&record.series_code))?,
-            number: checked(what, "number", StampNumber::new(record.number))?,
-            place: place(what, "place", record.place)?,
-            at: LedgerTime(record.at_ms),
+            order: load!(what, record.order_id)?,
+            document: load!(what, record.document_sha256)?,
+            series: load!(what, record.series_code)?,
+            number: load!(what, record.number)?,
+            place: load!(what, record.place)?,
+            at: load!(what, record.at_ms)?,
             recovery,
-            reference: checked(what, "document_ref", DocumentRef::optional(&record.document_ref))?,
+            reference: load!(what, record.document_ref)?,
         })
     }
 }
@@ -84,102 +74,32 @@ pub(super) fn write_serial(
     fields.number(first + 1, number.get());
 }
 
-impl Encoding for Seals {
-    fn write(&self, bytes: &mut Vec<u8>) {
-        let seal = |seal: &Seal| proto::seals_record::Seal {
-            sealed_sha256: document_bytes(seal.file),
-            place: Some(place_to_proto(seal.place)),
-            at_ms: seal.at.0,
-        };
-        let files = self.files.iter().map(seal).collect();
-        append(
-            bytes,
-            &proto::SealsRecord {
-                series_code: self.series.to_string(),
-                number: self.number.get(),
-                files,
-            },
-        );
-    }
+encoding!(Seals as proto::SealsRecord, "seals record");
 
-    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
-        let what = "seals record";
-        let record: proto::SealsRecord = message(what, bytes)?;
-        required(what, "files", record.files.first())?;
-        let seal = |seal: &proto::seals_record::Seal| {
-            Ok(Seal {
-                file: document(what, &seal.sealed_sha256)?,
-                place: place(what, "place", seal.place)?,
-                at: LedgerTime(seal.at_ms),
-            })
-        };
-        Ok(Seals {
-            series: checked(what, "series_code", SeriesCode::new(&record.series_code))?,
-            number: checked(what, "number", StampNumber::new(record.number))?,
-            files: record.files.iter().map(seal).collect::<Result<_, StorageError>>()?,
-        })
+stored! {
+    Seals as proto::SealsRecord { series: series_code, number, files }
+    check check_seals
+}
+
+fn check_seals(seals: &Seals, what: &str) -> Result<(), StorageError> {
+    required(what, "files", seals.files.first()).map(drop)
+}
+
+stored! {
+    Seal as proto::seals_record::Seal {
+        file: sealed_sha256 named "document_sha256",
+        place,
+        at: at_ms,
     }
 }
 
-pub(super) fn stamp_to_proto(
-    source: &StampSource,
-    document: DocumentDigest,
-    reference: Option<DocumentRef>,
-) -> Kind {
-    let source = match source {
-        StampSource::Order(order) => Source::OrderId(order_id_bytes(*order)),
-        StampSource::Account(account) => Source::AccountId(account.as_str().to_owned()),
-    };
-    let document_sha256 = document_bytes(document);
-
-    match (source, reference) {
-        (Source::OrderId(order_id), None) => {
-            Kind::StampDocument(proto::StampDocument { order_id, document_sha256 })
-        }
-        (Source::AccountId(account_id), None) => {
-            Kind::StampFromAccount(proto::StampFromAccount { account_id, document_sha256 })
-        }
-        (source, Some(reference)) => Kind::StampWithReference(proto::StampWithReference {
-            source: Some(source),
-            document_sha256,
-            document_ref: reference.to_string(),
-        }),
+stored! {
+    SealedFile as proto::SealedFile, "sealed file" {
+        series: series_code,
+        number,
+        document: document_sha256,
+        file: sealed_sha256 named "document_sha256",
     }
-}
-
-pub(super) fn stamp_from_proto(
-    command: &proto::StampWithReference,
-) -> Result<Action, StorageError> {
-    let what = "StampWithReference command";
-    Ok(Action::StampDocument {
-        source: match required(what, "source", command.source.as_ref())? {
-            Source::OrderId(order) => StampSource::Order(order_id(what, order)?),
-            Source::AccountId(account) => {
-                StampSource::Account(checked(what, "account_id", AccountId::new(account))?)
-            }
-        },
-        document: document(what, &command.document_sha256)?,
-        reference: Some(checked(what, "document_ref", DocumentRef::new(&command.document_ref))?),
-    })
-}
-
-pub(super) fn sealed_to_proto(sealed: &SealedFile) -> proto::SealedFile {
-    proto::SealedFile {
-        series_code: sealed.series.to_string(),
-        number: sealed.number.get(),
-        document_sha256: document_bytes(sealed.document),
-        sealed_sha256: document_bytes(sealed.file),
-    }
-}
-
-pub(super) fn sealed_from_proto(sealed: &proto::SealedFile) -> Result<SealedFile, StorageError> {
-    let what = "sealed file";
-    Ok(SealedFile {
-        series: checked(what, "series_code", SeriesCode::new(&sealed.series_code))?,
-        number: checked(what, "number", StampNumber::new(sealed.number))?,
-        document: document(what, &sealed.document_sha256)?,
-        file: document(what, &sealed.sealed_sha256)?,
-    })
 }
 
 #[cfg(test)]

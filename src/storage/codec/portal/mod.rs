@@ -5,54 +5,55 @@ mod endpoint;
 use stampede_domain::portal::{
     Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms,
 };
-use stampede_domain::{AccountId, LedgerTime};
 
 use super::fields::Fields;
-use super::{Encoding, checked, corrupt, message, place, required};
+use super::{Encoding, Spread, Stored, checked, corrupt, message, required};
 use crate::proto::portal_command::Command as Kind;
 use crate::proto::quota_limit::Limit as LimitKind;
 use crate::proto::quota_record::Holder;
 use crate::{StorageError, proto};
 
-pub(super) fn command_to_proto(command: &PortalCommand) -> proto::PortalCommand {
-    let (portal, kind) = match command {
-        PortalCommand::SetQuota { portal, terms } => {
-            (*portal, Kind::SetQuota(terms_to_proto(*terms)))
-        }
-        PortalCommand::ChangeEndpoint { portal, version, request, change } => (
-            Some(*portal),
-            Kind::ChangeEndpoint(endpoint::change_to_proto(*version, *request, change)),
-        ),
-        PortalCommand::RecordDeliveries { portal, revision, report } => {
-            (Some(*portal), Kind::RecordDeliveries(endpoint::report_to_proto(*revision, report)))
-        }
-    };
-    proto::PortalCommand {
-        portal: portal.map(|portal| portal.to_string()).unwrap_or_default(),
-        command: Some(kind),
+impl Stored<proto::PortalCommand> for PortalCommand {
+    fn store(&self) -> proto::PortalCommand {
+        let (portal, kind) = match self {
+            Self::SetQuota { portal, terms } => (*portal, Kind::SetQuota(terms.store())),
+            Self::ChangeEndpoint { portal, version, request, change } => {
+                let mut command = proto::ChangeEndpoint {
+                    version: *version,
+                    request: request.store(),
+                    ..Default::default()
+                };
+                change.spread(&mut command);
+                (Some(*portal), Kind::ChangeEndpoint(command))
+            }
+            Self::RecordDeliveries { portal, revision, report } => {
+                let command = proto::RecordDeliveries { revision: *revision, ..report.store() };
+                (Some(*portal), Kind::RecordDeliveries(command))
+            }
+        };
+        proto::PortalCommand { portal: portal.store(), command: Some(kind) }
     }
-}
 
-pub(super) fn command_from_proto(
-    command: &proto::PortalCommand,
-) -> Result<PortalCommand, StorageError> {
-    let what = "portal command";
-    let portal = optional_name(what, &command.portal)?;
-    Ok(match required(what, "command", command.command.as_ref())? {
-        Kind::SetQuota(terms) => {
-            PortalCommand::SetQuota { portal, terms: terms_from_proto(what, terms)? }
-        }
-        Kind::ChangeEndpoint(change) => {
-            endpoint::change_from_proto(required(what, "portal", portal)?, change)?
-        }
-        Kind::RecordDeliveries(report) => {
-            endpoint::report_from_proto(required(what, "portal", portal)?, report)?
-        }
-    })
-}
-
-pub(super) fn optional_name(what: &str, portal: &str) -> Result<Option<PortalName>, StorageError> {
-    checked(what, "portal", (!portal.is_empty()).then(|| PortalName::new(portal)).transpose())
+    fn load(command: &proto::PortalCommand, _: &str, _: &str) -> Result<Self, StorageError> {
+        let what = "portal command";
+        let portal: Option<PortalName> = load!(what, command.portal)?;
+        Ok(match required(what, "command", command.command.as_ref())? {
+            Kind::SetQuota(terms) => {
+                Self::SetQuota { portal, terms: Stored::load(terms, what, "set_quota")? }
+            }
+            Kind::ChangeEndpoint(command) => Self::ChangeEndpoint {
+                portal: required(what, "portal", portal)?,
+                version: command.version,
+                change: Spread::gather(command, "endpoint command")?,
+                request: load!("endpoint command", command.request)?,
+            },
+            Kind::RecordDeliveries(command) => Self::RecordDeliveries {
+                portal: required(what, "portal", portal)?,
+                revision: command.revision,
+                report: Stored::load(command, "delivery command", "")?,
+            },
+        })
+    }
 }
 
 impl Encoding for Quota {
@@ -66,7 +67,7 @@ impl Encoding for Quota {
         record.number(4, self.unpaid);
         record.number(5, self.expires_by.0);
         if let Some(setting) = self.setting {
-            record.message(6, &terms_to_proto(setting.terms));
+            record.message::<proto::QuotaTerms>(6, &setting.terms.store());
             record.place(7, setting.place);
         }
     }
@@ -74,63 +75,50 @@ impl Encoding for Quota {
     fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
         let what = "quota record";
         let record: proto::QuotaRecord = message(what, bytes)?;
-        let holder = match required(what, "holder", record.holder)? {
-            Holder::AccountId(account) => {
-                QuotaHolder::Account(checked(what, "account_id", AccountId::new(&account))?)
-            }
+        let holder = match required(what, "holder", record.holder.as_ref())? {
+            Holder::AccountId(id) => QuotaHolder::Account(Stored::load(id, what, "account_id")?),
             Holder::Default(_) => QuotaHolder::Default,
-            Holder::Portal(portal) => {
-                QuotaHolder::Portal(checked(what, "portal", PortalName::new(&portal))?)
-            }
+            Holder::Portal(portal) => QuotaHolder::Portal(Stored::load(portal, what, "portal")?),
         };
-        let setting = |terms| {
-            Ok(QuotaSetting {
-                terms: terms_from_proto(what, terms)?,
-                place: place(what, "set", record.set)?,
-            })
+        let setting = match load!(what, record.terms)? {
+            Some(terms) => Some(QuotaSetting { terms, place: load!(what, record.set)? }),
+            None => None,
         };
-        let setting = record.terms.as_ref().map(setting).transpose()?;
-        Ok(Quota {
-            holder,
-            unpaid: record.unpaid,
-            expires_by: LedgerTime(record.expires_by_ms),
-            setting,
-        })
+        let expires_by = load!(what, record.expires_by_ms)?;
+        Ok(Self { holder, unpaid: record.unpaid, expires_by, setting })
     }
 }
 
-fn terms_to_proto(terms: QuotaTerms) -> proto::QuotaTerms {
-    let limit = |limit| match limit {
-        Limit::Inherited => None,
-        Limit::Unlimited => {
-            Some(proto::QuotaLimit { limit: Some(LimitKind::Unlimited(proto::Done {})) })
+stored! {
+    QuotaTerms as proto::QuotaTerms { version, portal, account }
+    check check_terms
+}
+
+fn check_terms(terms: &QuotaTerms, what: &str) -> Result<(), StorageError> {
+    if terms.version == 0 { Err(corrupt(what, "version is 0")) } else { Ok(()) }
+}
+
+impl Stored<Option<proto::QuotaLimit>> for Limit {
+    fn store(&self) -> Option<proto::QuotaLimit> {
+        let limit = match *self {
+            Self::Inherited => return None,
+            Self::Unlimited => LimitKind::Unlimited(proto::Done {}),
+            Self::Stamps(stamps) => LimitKind::Stamps(stamps),
+        };
+        Some(proto::QuotaLimit { limit: Some(limit) })
+    }
+
+    fn load(
+        stored: &Option<proto::QuotaLimit>,
+        what: &str,
+        field: &str,
+    ) -> Result<Self, StorageError> {
+        let Some(stored) = stored else { return Ok(Self::Inherited) };
+        match required(what, field, stored.limit)? {
+            LimitKind::Unlimited(_) => Ok(Self::Unlimited),
+            LimitKind::Stamps(stamps) => checked(what, field, Self::from_stamps(stamps)),
         }
-        Limit::Stamps(stamps) => Some(proto::QuotaLimit { limit: Some(LimitKind::Stamps(stamps)) }),
-    };
-    proto::QuotaTerms {
-        version: terms.version,
-        portal: limit(terms.portal),
-        account: limit(terms.account),
     }
-}
-
-fn terms_from_proto(what: &str, terms: &proto::QuotaTerms) -> Result<QuotaTerms, StorageError> {
-    let limit = |field, limit: Option<proto::QuotaLimit>| match limit
-        .map(|it| required(what, field, it.limit))
-        .transpose()?
-    {
-        None => Ok(Limit::Inherited),
-        Some(LimitKind::Unlimited(_)) => Ok(Limit::Unlimited),
-        Some(LimitKind::Stamps(stamps)) => checked(what, field, Limit::from_stamps(stamps)),
-    };
-    if terms.version == 0 {
-        return Err(corrupt(what, "version is 0"));
-    }
-    Ok(QuotaTerms {
-        version: terms.version,
-        portal: limit("portal", terms.portal)?,
-        account: limit("account", terms.account)?,
-    })
 }
 
 #[cfg(test)]
@@ -151,7 +139,7 @@ mod tests {
                 holder: Some(holder),
                 unpaid,
                 expires_by_ms: 1_000 * unpaid,
-                terms: terms.map(terms_to_proto),
+                terms: terms.store(),
                 set: terms.map(|_| proto::Place { log_index: 9, offset: 0 }),
             };
             let bytes = record.encode_to_vec();
