@@ -3,14 +3,15 @@
 //! A run whose faults had no effect proves nothing. A shortfall here is not a failure of the
 //! system, so it makes the run inconclusive.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use stampede_chaos_history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
-use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget, Required};
+use stampede_chaos_history::{NodeRole, Phase, Purpose, RequiredFault, StatusSample};
+use stampede_chaos_scenario::{ActionKind, FaultTarget, Required};
 use stampede_chaos_util::hash::Set;
 use stampede_chaos_util::words::how_often;
 
 use super::{Evidence, Finding, Invariant, Rule};
+use crate::evidence::Fault;
 
 #[must_use]
 pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
@@ -28,7 +29,7 @@ pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
                 snapshot_installs(&evidence.statuses).len().max(interrupted_installs(&effective))
             }
             _ if !required.rounds.is_empty() => effective_rounds(&effective, &required.rounds),
-            _ => effective.iter().filter(|fault| counts_for(evidence, fault, required)).count(),
+            _ => effective.iter().filter(|fault| counts_for(fault, required)).count(),
         };
         finding.checked += count as u64;
         if count < required.at_least as usize {
@@ -72,53 +73,37 @@ pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// A fault, and the nodes on which it took effect.
-struct EffectiveFault {
-    fault: u32,
-    kind: Text,
-    nodes: BTreeSet<u16>,
-}
-
 /// The faults that took effect, ordered by number. A fault that targets all nodes counts only if it
 /// hit them all, because otherwise it is a different fault.
-fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
-    let mut faults: BTreeMap<u32, EffectiveFault> = BTreeMap::new();
-    for event in evidence.faults_at(FaultStage::Effective) {
-        let fault = event.fault;
-        let new = || EffectiveFault { fault, kind: event.kind.clone(), nodes: BTreeSet::new() };
-        faults.entry(fault).or_insert_with(new).nodes.insert(event.node);
-    }
-    let wants_all = |fault: &EffectiveFault| {
-        FaultKind::named(&fault.kind).is_some_and(|kind| kind.target == FaultTarget::All)
-    };
-    let is_whole =
-        |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
-    faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()
+fn effective_faults(evidence: &Evidence) -> Vec<Fault<'_>> {
+    let mut faults = evidence.all_faults();
+    faults.retain(|fault| {
+        let affected = fault.nodes_affected();
+        let wants_all = fault.kind.is_some_and(|kind| kind.target == FaultTarget::All);
+        let is_whole = evidence.facts.nodes.iter().all(|node| affected.contains(node));
+        !affected.is_empty() && (!wants_all || is_whole)
+    });
+    faults
 }
 
 /// Counts the rounds in which every fault took effect. A round lists the faults that fire when a
 /// scenario's condition becomes true once.
-fn effective_rounds(effective: &[EffectiveFault], rounds: &[Vec<u32>]) -> usize {
-    let took_effect = |number: &u32| effective.iter().any(|fault| fault.fault == *number);
+fn effective_rounds(effective: &[Fault], rounds: &[Vec<u32>]) -> usize {
+    let took_effect = |number: &u32| effective.iter().any(|fault| fault.number == *number);
     rounds.iter().filter(|round| round.iter().all(took_effect)).count()
 }
 
-fn counts_for(evidence: &Evidence, fault: &EffectiveFault, required: &RequiredFault) -> bool {
-    let in_role = |node: &u16| role_when_fired(evidence, fault.fault, *node) == required.role;
-    *fault.kind == *required.kind && (required.role.is_empty() || fault.nodes.iter().any(in_role))
-}
-
-fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
-    let mut injected = evidence.faults_at(FaultStage::Injected);
-    let fired = injected.find(|event| event.fault == fault && event.node == node);
-    fired.map_or("unknown", |event| event.role.name())
+fn counts_for(fault: &Fault, required: &RequiredFault) -> bool {
+    let in_role = |node| fault.role_of(node).map_or("unknown", NodeRole::name) == required.role;
+    **fault.name == *required.kind
+        && (required.role.is_empty() || fault.nodes_affected().into_iter().any(in_role))
 }
 
 /// Counts the followers that crashed just after switching to a new snapshot. These installs are
 /// counted from the faults, because the restarted process does not report the snapshot as
 /// installed.
-fn interrupted_installs(effective: &[EffectiveFault]) -> usize {
-    effective.iter().filter(|fault| ActionKind::CrashInstall.is_named(&fault.kind)).count()
+fn interrupted_installs(effective: &[Fault]) -> usize {
+    effective.iter().filter(|fault| ActionKind::CrashInstall.is_named(fault.name)).count()
 }
 
 /// The snapshots that nodes installed from a peer, as node and index. If two are installed between
@@ -136,14 +121,14 @@ fn snapshot_installs(statuses: &[StatusSample]) -> Set<(u16, u64)> {
 pub(crate) fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
     let mut kinds: BTreeMap<String, u64> = BTreeMap::new();
     for fault in effective_faults(evidence) {
-        *kinds.entry(fault.kind.into()).or_default() += 1;
+        *kinds.entry(fault.name.to_string()).or_default() += 1;
     }
     kinds
 }
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{Appended, FaultEvent, NodeRole};
+    use stampede_chaos_history::{Appended, FaultEvent, FaultStage};
 
     use super::*;
     use crate::evidence::{CallSummary, Known, RequestKind};

@@ -9,30 +9,22 @@
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 
+use stampede_chaos_history::RunFolder;
 use stampede_chaos_history::final_state::{Outage, ReadBack, SelfCheck};
-use stampede_chaos_history::{FaultStage, RunFolder};
-use stampede_chaos_scenario::FaultKind;
 
 use crate::evidence::releases::PAYOUTS_AND_INDEX_CHECKS;
-use crate::{Evidence, Finding, Invariant, Rule, Violation};
+use crate::{Evidence, Finding, Findings, Invariant, Rule, Violation};
 
 /// The log event of a node that builds derived data again.
 const DISCARDED: &str = "derived_data_discarded";
 
-/// Merges the results into the findings of their invariants.
-pub(crate) fn check_final_state(folder: &RunFolder, evidence: &Evidence, findings: &mut [Finding]) {
+/// These violations are shown first, because they quote what the nodes reported.
+pub(crate) fn check_final_state(folder: &RunFolder, evidence: &Evidence, findings: &mut Findings) {
     let [records, self_checks] = records_can_be_read_back(folder, evidence);
-    let rebuilds = faults_explain_rebuilds(folder, evidence);
-    for mut result in [records, self_checks, service_came_back(folder), rebuilds] {
-        if let Some(finding) = findings.iter_mut().find(|finding| finding.id == result.id) {
-            // Swap the findings so that the violations in `result` are listed first, because they
-            // quote what the nodes reported.
-            if result.violations > 0 {
-                std::mem::swap(finding, &mut result);
-            }
-            finding.merge(result);
-        }
-    }
+    findings.add_first(records);
+    findings.add_first(self_checks);
+    findings.add_first(service_came_back(folder));
+    findings.add_first(faults_explain_rebuilds(folder, evidence));
 }
 
 fn records_can_be_read_back(folder: &RunFolder, evidence: &Evidence) -> [Finding; 2] {
@@ -112,8 +104,7 @@ fn faults_explain_rebuilds(folder: &RunFolder, evidence: &Evidence) -> Finding {
 }
 
 fn was_damaged(evidence: &Evidence, node: u16) -> bool {
-    let own = evidence.faults_at(FaultStage::Injected).filter(|event| event.node == node);
-    own.filter_map(|event| FaultKind::named(&event.kind)).any(|kind| kind.action.flips_bits())
+    evidence.spans_of(|kind| kind.action.flips_bits()).iter().any(|span| span.node == node)
 }
 
 /// Returns the cause of each rebuild of indexes or books, in any process of the node.
@@ -145,6 +136,7 @@ fn one_line(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::FaultStage;
     use stampede_chaos_proto::admin::IndexCheck;
     use tempfile::TempDir;
 
@@ -160,10 +152,10 @@ mod tests {
     }
 
     fn violations(folder: &RunFolder, evidence: &Evidence) -> Vec<String> {
-        let mut findings: Vec<_> = Invariant::ALL.iter().copied().map(Finding::of).collect();
+        let mut findings = Findings::default();
         check_final_state(folder, evidence, &mut findings);
         let mut texts = Vec::new();
-        for finding in findings {
+        for finding in Vec::from(findings) {
             assert!(finding.inconclusive.is_empty(), "{finding:?}");
             texts.extend(finding.shown.iter().map(|it| format!("{} {}", finding.id, it.text)));
         }

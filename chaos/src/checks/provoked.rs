@@ -5,8 +5,7 @@
 //! they are labelled *not provoked*. The label does not change the verdict, because V20 already
 //! checks that the scenario's required faults happened.
 
-use stampede_chaos_history::FaultStage;
-use stampede_chaos_scenario::{ActionKind, FaultKind, Mechanism};
+use stampede_chaos_scenario::{ActionKind, Mechanism};
 
 use crate::liveness::overload::offers_overload;
 use crate::liveness::surge::SurgeResults;
@@ -33,11 +32,10 @@ pub(crate) fn mark_unprovoked(evidence: &Evidence, mut findings: Vec<Finding>) -
 }
 
 fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static str> {
-    let effective = || evidence.faults_at(FaultStage::Effective);
+    let faults = evidence.all_faults();
+    let effective = || faults.iter().filter(|fault| fault.effective_ns().is_some());
     let has_effect = |is_wanted: fn(ActionKind) -> bool| {
-        effective()
-            .filter_map(|event| FaultKind::named(&event.kind))
-            .any(|kind| is_wanted(kind.action))
+        effective().filter_map(|fault| fault.kind).any(|kind| is_wanted(kind.action))
     };
     match Invariant::from_id(&finding.id)? {
         Invariant::Recovery | Invariant::SteadyState if effective().next().is_none() => {
@@ -59,6 +57,7 @@ fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static 
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::FaultStage;
 
     use super::*;
 

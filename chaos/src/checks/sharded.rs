@@ -7,24 +7,18 @@ use parking_lot::Mutex;
 use stampede_chaos_model::serial_code::SerialCodes;
 
 use super::case::{self, Case, CommitProgress};
-use super::consistency::{idempotence, linearizability, no_effect, sessions, unknowns};
 use super::failures_2024::OrderFailures;
-use super::ledger::serials::{self, Claim};
-use super::ledger::{
-    accounting, durability, expiry, issued_or_refunded, lost_notices, money, reconciliation,
-};
+use super::ledger::serials::Claim;
+use super::ledger::{accounting, money};
 use super::liveness::bulk::BulkIssues;
-use super::liveness::timeline;
-use super::replication::raft;
-use super::{Evidence, Finding, portals};
+use super::{Evidence, Findings};
 use crate::evidence::shards::CONCURRENT_GROUPS;
 use crate::evidence::{CallSummary, Shards};
 
 /// The merged results of the per-order checks.
 #[derive(Debug, Default)]
-pub struct ShardResults {
-    /// One finding for each check.
-    pub findings: Vec<Finding>,
+pub(crate) struct ShardResults {
+    pub findings: Findings,
     pub failures: OrderFailures,
     pub accounts: accounting::Accounts,
     pub sums: money::Sums,
@@ -37,48 +31,8 @@ pub struct ShardResults {
 }
 
 impl ShardResults {
-    fn from_case(case: &Case) -> Self {
-        let (accounts, accounting) = accounting::accounts(case);
-        let mut findings = vec![
-            durability::no_acknowledged_op_is_lost(case),
-            serials::serials_are_stable(case),
-            serials::no_phantom_serial(case),
-            accounting,
-            issued_or_refunded::issued_or_refunded(case),
-            reconciliation::provider_and_ledger_agree(case),
-            idempotence::same_id_same_response(case),
-            no_effect::refused_had_no_effect(case),
-            sessions::transitions_are_valid(case),
-            linearizability::linearizable(case),
-            unknowns::unknowns_become_known(case),
-            raft::response_terms_are_current(case),
-            idempotence::one_effect_per_notification(case),
-            expiry::orders_expire_in_time(case),
-        ];
-        findings.extend(lost_notices::lost_notices_are_recovered(case));
-        findings.extend(portals::orders_obey_quotas(case));
-        Self {
-            findings,
-            failures: OrderFailures::of(case),
-            accounts,
-            sums: money::Sums::of(case),
-            claims: serials::claims(case),
-            issued_ns: timeline::issues(&case.lot.ops),
-            payments_recovered: lost_notices::recovered(case),
-            bulk: BulkIssues::from_case(case),
-        }
-    }
-
     fn merge(&mut self, other: Self) {
-        if self.findings.is_empty() {
-            self.findings = other.findings;
-        } else {
-            // Every shard runs the same checks in the same order, so the findings pair up.
-            self.findings
-                .iter_mut()
-                .zip(other.findings)
-                .for_each(|(there, more)| there.merge(more));
-        }
+        self.findings.merge(other.findings);
         self.failures.merge(other.failures);
         self.accounts.merge(other.accounts);
         self.sums.merge(&other.sums);
@@ -96,6 +50,7 @@ impl ShardResults {
         evidence: &Evidence,
         shards: &Shards,
         codes: &SerialCodes,
+        check_shard: fn(&Case) -> Self,
     ) -> io::Result<(Self, Vec<CallSummary>)> {
         let reach = CommitProgress::of(&evidence.shown);
         let log_is_short = case::log_is_short(evidence);
@@ -114,7 +69,7 @@ impl ShardResults {
                 let mut results = Self::default();
                 let mut timings = Vec::new();
                 shards.read(group, |shard| {
-                    results.merge(Self::from_case(&Case::new(
+                    results.merge(check_shard(&Case::new(
                         evidence,
                         &reach,
                         log_is_short,

@@ -31,30 +31,33 @@ use self::observed::{Account, Attempt, Observed, Stamp};
 use self::restore::Restore;
 use super::case::CommitProgress;
 use super::liveness::timeline;
-use super::{Evidence, Finding, Invariant};
+use super::{Evidence, Finding, Findings, Invariant};
 
 pub(crate) use self::results::DocumentResults;
 
-/// Returns `None` unless the scenario has sealers.
+/// Adds V31 to the `findings`, if the scenario has sealers.
 pub(crate) fn documents_are_stamped_once(
     folder: &RunFolder,
     evidence: &Evidence,
-) -> Option<(Finding, Option<DocumentResults>)> {
+    findings: &mut Findings,
+) -> Option<DocumentResults> {
     let required = &evidence.facts.required_documents;
     if required.is_empty() {
         return None;
     }
-    Some(match read(folder, evidence) {
+    match read(folder, evidence) {
         Ok(seen) => {
             let results = DocumentResults::from_observed(&seen, &timeline::windows(evidence));
-            (check(&seen, &CommitProgress::of(&evidence.shown), &results, required), Some(results))
+            findings.add(check(&seen, &CommitProgress::of(&evidence.shown), &results, required));
+            Some(results)
         }
         Err(cause) => {
             let mut finding = Finding::of(Invariant::DocumentsStampedOnce);
             finding.mark_inconclusive(format!("the evidence is incomplete: {cause}"));
-            (finding, None)
+            findings.add(finding);
+            None
         }
-    })
+    }
 }
 
 fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {

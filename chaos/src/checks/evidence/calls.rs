@@ -91,8 +91,8 @@ impl<'a> Calls<'a> {
             Record::Fault(event) => self.evidence.faults.push(event),
             Record::Process(event) => self.evidence.processes.push(event),
             Record::Status(sample) => self.evidence.statuses.push(*sample),
-            Record::Digest { node, log_index, digest, .. } => {
-                self.evidence.digests.push((node, log_index, digest))
+            Record::Digest { at_ns, node, log_index, digest } => {
+                self.evidence.digests.push((at_ns, node, log_index, digest))
             }
             Record::Phase { at_ns, phase } => self.evidence.phases.push((at_ns, phase)),
             Record::RealTotals(sample) => self.evidence.real_totals.push(*sample),

@@ -10,6 +10,7 @@ mod call;
 pub(crate) mod call_timing;
 mod calls;
 pub mod citations;
+mod faults;
 pub(crate) mod loss;
 mod open_orders;
 mod prefetch;
@@ -23,15 +24,15 @@ mod unfinished;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::Range;
 use std::path::Path;
 
 use stampede_chaos_history::{
-    DelimitedReader, EarlierRun, FaultEvent, FaultStage, Footprint, MachineSync, Phase,
-    ProcessEvent, RealTotals, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+    DelimitedReader, EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent,
+    RealTotals, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
 use stampede_chaos_model::Log;
 use stampede_chaos_proto::admin::GetBooksResponse;
+use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::hash::{Map, Set};
 
 use calls::Calls;
@@ -40,6 +41,7 @@ use reads::IndexBuckets;
 pub use call::{Answered, Op};
 pub use call_timing::{CallSummary, Known, OutcomeKind, RequestKind};
 pub use citations::Citations;
+pub(crate) use faults::{Fault, FaultSpan};
 pub use loss::Loss;
 pub(crate) use prefetch::ahead;
 pub use reads::Reads;
@@ -63,11 +65,12 @@ pub struct Evidence {
     pub fresh_write_ns: Option<u64>,
     /// A summary of each call, in history order. Empty until the shards have been checked.
     pub moments: Vec<CallSummary>,
+    /// Checks ask [`Self::all_faults`] and [`Self::spans`] instead.
     pub faults: Vec<FaultEvent>,
     pub processes: Vec<ProcessEvent>,
     pub statuses: Vec<StatusSample>,
-    /// (node, log index, digest)
-    pub digests: Vec<(u16, u64, Text)>,
+    /// (time, node, log index, digest)
+    pub digests: Vec<(u64, u16, u64, Text)>,
     pub phases: Vec<(u64, Phase)>,
     /// Empty in runs of older versions of the tool.
     pub machine_syncs: Vec<MachineSync>,
@@ -259,19 +262,32 @@ impl Evidence {
         self.history_is_cut && self.log.hole.is_some()
     }
 
-    pub(crate) fn faults_at(&self, stage: FaultStage) -> impl Iterator<Item = &FaultEvent> {
-        self.faults.iter().filter(move |event| event.stage == stage)
+    /// Every planned fault, ordered by number.
+    pub(crate) fn all_faults(&self) -> Vec<Fault<'_>> {
+        faults::faults(&self.faults)
     }
 
-    /// The times at which the targets of a fault reached a stage.
-    pub(crate) fn stage_times(&self, fault: u32, stage: FaultStage) -> impl Iterator<Item = u64> {
-        self.faults_at(stage).filter(move |event| event.fault == fault).map(|event| event.at_ns)
+    pub(crate) fn fault(&self, number: u32) -> Option<Fault<'_>> {
+        self.all_faults().into_iter().find(|fault| fault.number == number)
     }
 
-    /// The time from an injection until the fault's last target was healed, if ever.
-    pub(crate) fn until_healed(&self, injected: &FaultEvent) -> Range<u64> {
-        let healed_ns = self.stage_times(injected.fault, FaultStage::Healed).max();
-        injected.at_ns..healed_ns.unwrap_or(u64::MAX)
+    /// Every hit of a node by a fault, in order of time.
+    pub(crate) fn spans(&self) -> Vec<FaultSpan<'_>> {
+        let mut spans: Vec<_> = self.all_faults().iter().flat_map(Fault::spans).collect();
+        spans.sort_by_key(|span| span.injected_ns);
+        spans
+    }
+
+    /// The spans of some kinds of fault.
+    pub(crate) fn spans_of(&self, is_wanted: impl Fn(FaultKind) -> bool) -> Vec<FaultSpan<'_>> {
+        let mut spans = self.spans();
+        spans.retain(|span| span.kind.is_some_and(&is_wanted));
+        spans
+    }
+
+    /// When a fault first hit a node.
+    pub(crate) fn first_fault_ns(&self) -> Option<u64> {
+        self.spans().first().map(|span| span.injected_ns)
     }
 
     pub(crate) fn samples_of(&self, node: u16) -> impl DoubleEndedIterator<Item = &StatusSample> {

@@ -36,7 +36,7 @@ impl SerialCounts {
 
 /// Serial counts by node and series.
 #[derive(Debug, Default)]
-pub struct Accounts(BTreeMap<(u16, SeriesCode), SerialCounts>);
+pub(crate) struct Accounts(BTreeMap<(u16, SeriesCode), SerialCounts>);
 
 impl Accounts {
     pub(crate) fn merge(&mut self, other: Self) {

@@ -13,11 +13,11 @@ use crate::{Case, Evidence, Finding, Invariant, Replay};
 
 /// The sums over the records of each scan, by node. The policy version is not included.
 #[derive(Debug, Default)]
-pub struct Sums(Map<u16, LedgerTotals>);
+pub(crate) struct Sums(Map<u16, LedgerTotals>);
 
 impl Sums {
     #[must_use]
-    pub fn of(case: &Case) -> Self {
+    pub(crate) fn of(case: &Case) -> Self {
         Self(case.scans().map(|(node, _, records)| (node, count(records))).collect())
     }
 

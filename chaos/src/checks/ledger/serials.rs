@@ -15,11 +15,11 @@ use stampede_chaos_util::plain::plain;
 use crate::case::{IN_A_SCAN, Sighting, op_ids};
 use crate::evidence::Op;
 use crate::evidence::loss::LostSerials;
-use crate::{Case, Finding, Invariant};
+use crate::{Case, Evidence, Finding, Findings, Invariant};
 
 /// A range of serials that was observed with an order, and the first op that observed it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Claim {
+pub(crate) struct Claim {
     series: SeriesCode,
     first: u64,
     end: u64,
@@ -108,11 +108,16 @@ pub(crate) fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
 
 /// Compares the serials in all responses. The other checks of a stopped disaster end where its log
 /// does, but no log can explain a serial that two orders share.
-pub(crate) fn check_whole_history(folder: &RunFolder, findings: &mut [Finding]) {
-    let unique = findings.iter_mut().find(|it| it.id == Invariant::UniqueSerials.id());
-    if let Some(unique) = unique.filter(|it| it.violations == 0) {
+pub(crate) fn check_whole_history(
+    folder: &RunFolder,
+    evidence: &Evidence,
+    findings: &mut Findings,
+) {
+    let is_stopped_disaster = evidence.history_is_cut && folder.old_log().exists();
+    let has_held = findings.get(Invariant::UniqueSerials).is_some_and(|it| it.violations == 0);
+    if is_stopped_disaster && has_held {
         let records = HistoryReader::readable(&folder.history());
-        unique.merge(claims_do_not_overlap(claims_in_responses(records)));
+        findings.add(claims_do_not_overlap(claims_in_responses(records)));
     }
 }
 

@@ -22,13 +22,8 @@ use crate::{Evidence, Finding, Invariant, Rule, Violation};
 /// A purchase that began this long before a fault may still be in flight when it fires.
 const IN_FLIGHT_NS: u64 = 1_000 * MS;
 
-/// Adds the results to the findings of their invariants. Without the load balancer's log, its
-/// objectives are inconclusive.
-pub(crate) fn check_balancer(
-    folder: &RunFolder,
-    evidence: &Evidence,
-    findings: &mut [Finding],
-) -> io::Result<()> {
+/// Without the load balancer's log, its objectives are inconclusive.
+pub(crate) fn check_balancer(folder: &RunFolder, evidence: &Evidence) -> io::Result<Vec<Finding>> {
     let balancer =
         Option::<Balancer>::deserialize(&evidence.facts.plan["balancer"])?.unwrap_or_default();
     let log = evidence.unless_torn(BalancerLog::read(folder))?.unwrap_or_default();
@@ -45,12 +40,7 @@ pub(crate) fn check_balancer(
         balancer.nodes_stay_ready.then(|| nodes_stay_ready(&log.probes)),
         balancer.leader_stays.then(|| leader_stays(evidence)),
     ];
-    for result in results.into_iter().flatten() {
-        if let Some(finding) = findings.iter_mut().find(|finding| finding.id == result.id) {
-            finding.merge(result);
-        }
-    }
-    Ok(())
+    Ok(results.into_iter().flatten().collect())
 }
 
 /// Without active checks, the share of purchases that succeed is measured but not required.

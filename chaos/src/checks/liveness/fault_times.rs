@@ -15,13 +15,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use stampede_chaos_history::{FaultStage, NodeRole, Text};
+use stampede_chaos_history::NodeRole;
 use stampede_chaos_util::stats::{MS, Spread, ms};
 
 use super::recovery::{self, Latency, WINDOW_NS};
 use super::timeline::{self, Acknowledged, Window};
 use crate::Evidence;
-use crate::evidence::OutcomeKind;
+use crate::evidence::{Fault, OutcomeKind};
 
 /// The step by which the search for normal latency moves its one-second window. It is also the
 /// resolution of *recovered*.
@@ -60,77 +60,34 @@ pub struct KindTimes {
     pub recovered_ms: Option<Spread>,
 }
 
-/// The history's events for one fault, combined over its targets.
-#[derive(Default)]
-struct Steps {
-    kind: Text,
-    meant_for: BTreeSet<u16>,
-    hit: BTreeSet<u16>,
-    role: NodeRole,
-    term: u64,
-    injected_ns: Option<u64>,
-    effective_ns: Option<u64>,
-    healed_ns: Option<u64>,
-}
-
 /// Returns the times of each fault, ordered by its number. `writes` must be in acknowledgement
 /// order.
 #[must_use]
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
-    let steps = steps(evidence);
+    let faults = evidence.all_faults();
     let impact = Impact::new(evidence, writes);
     let windows = timeline::windows(evidence);
-    let fired: BTreeSet<u64> = steps.values().filter_map(|steps| steps.injected_ns).collect();
-    let times = |(fault, steps): (u32, Steps)| {
+    let fired: BTreeSet<u64> = faults.iter().filter_map(Fault::injected_ns).collect();
+    let times = |fault: &Fault| {
+        let hit = fault.nodes_hit();
         let mut times = FaultTimes {
-            fault,
-            kind: steps.kind.to_string(),
-            nodes: if steps.hit.is_empty() { &steps.meant_for } else { &steps.hit }
-                .iter()
-                .copied()
-                .collect(),
-            role: steps.role.name().into(),
-            injected_ms: steps.injected_ns.map(ms),
-            effective_ms: steps.effective_ns.map(ms),
-            healed_ms: steps.healed_ns.map(ms),
+            fault: fault.number,
+            kind: fault.name.to_string(),
+            nodes: Vec::from_iter(if hit.is_empty() { fault.targets() } else { hit }),
+            role: fault.role().name().into(),
+            injected_ms: fault.injected_ns().map(ms),
+            effective_ms: fault.effective_ns().map(ms),
+            healed_ms: fault.healed_ns().map(ms),
             ..FaultTimes::default()
         };
-        if let (Some(fired_ns), Some(_)) = (steps.injected_ns, steps.effective_ns) {
+        if let (Some(fired_ns), Some(_)) = (fault.injected_ns(), fault.effective_ns()) {
             let until_ns = fired.range(fired_ns + 1..).next().copied().unwrap_or(u64::MAX);
-            let window = windows.iter().find(|window| window.fault == fault);
-            impact.fill(&mut times, fired_ns, until_ns, steps.term, window);
+            let window = windows.iter().find(|window| window.fault == fault.number);
+            impact.fill(&mut times, fired_ns, until_ns, fault.terms().max().unwrap_or(0), window);
         }
         times
     };
-    steps.into_iter().map(times).collect()
-}
-
-fn steps(evidence: &Evidence) -> BTreeMap<u32, Steps> {
-    let mut faults: BTreeMap<u32, Steps> = BTreeMap::new();
-    for event in &evidence.faults {
-        let steps = faults
-            .entry(event.fault)
-            .or_insert_with(|| Steps { role: event.role, ..Steps::default() });
-        steps.kind.clone_from(&event.kind);
-        // Node 0 stands for a target that was not found.
-        if event.node != 0 {
-            steps.meant_for.insert(event.node);
-        }
-        match event.stage {
-            FaultStage::Planned => {}
-            FaultStage::Injected => {
-                steps.hit.insert(event.node);
-                if event.role == NodeRole::Leader {
-                    steps.role = NodeRole::Leader;
-                }
-                steps.term = steps.term.max(event.term);
-                steps.injected_ns = steps.injected_ns.max(Some(event.at_ns));
-            }
-            FaultStage::Effective => steps.effective_ns = steps.effective_ns.or(Some(event.at_ns)),
-            FaultStage::Healed => steps.healed_ns = steps.healed_ns.max(Some(event.at_ns)),
-        }
-    }
-    faults
+    faults.iter().map(times).collect()
 }
 
 /// The observations of clients and nodes, each sorted by time.
@@ -229,6 +186,7 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::FaultStage;
     use stampede_chaos_history::{FaultEvent, Outcome, StatusSample, WriteAnswer};
 
     use super::*;

@@ -7,8 +7,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use stampede_chaos_history::StatusSample;
 use stampede_chaos_history::balancer::Attempt;
-use stampede_chaos_history::{FaultEvent, FaultStage, StatusSample};
 use stampede_chaos_scenario::limits::{
     DRAINED_WITHIN, HAND_OVER_TIME_MAX, LOW_DISK_REACTION_TIMEOUT,
 };
@@ -17,11 +17,12 @@ use stampede_chaos_util::slowdown::is_busy;
 
 use super::harness_lag::{busy_excuse, lag_excuse, share_on_time};
 use super::timeline::{Window, windows};
+use crate::evidence::FaultSpan;
 use crate::{Evidence, Finding, Invariant, Rule, Violation, limits};
 
 /// A time in which a node led, although a fault should have made it hand over.
 struct Delay<'a> {
-    fault: &'a FaultEvent,
+    span: FaultSpan<'a>,
     state: &'static str,
     time: Range<u64>,
     bound: Duration,
@@ -30,7 +31,7 @@ struct Delay<'a> {
 /// A drain or a low disk takes effect when the node follows another leader, or when the tool stops
 /// waiting for that. So the time until it takes effect is the time of the transfer.
 pub(super) fn check(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
-    for (fault, kind, window) in effective_faults(evidence, windows) {
+    for (span, kind, window) in effective_spans(evidence, windows) {
         let (state, bound) = match (kind.action, kind.target) {
             (ActionKind::Drain, FaultTarget::Leader) => ("drained", DRAINED_WITHIN),
             (ActionKind::LowDisk, FaultTarget::Leader) => {
@@ -38,7 +39,8 @@ pub(super) fn check(evidence: &Evidence, windows: &[Window], finding: &mut Findi
             }
             _ => continue,
         };
-        let delay = Delay { fault, state, time: window.injected_ns..fault.at_ns, bound };
+        let Some(effective_ns) = span.effective_ns else { continue };
+        let delay = Delay { span, state, time: window.injected_ns..effective_ns, bound };
         delay.judge(evidence, overlap_excuse(windows, window), finding);
     }
 }
@@ -57,25 +59,25 @@ pub(super) fn unfit_leaders_hand_over(
     let nodes = u16::try_from(evidence.facts.nodes.len()).unwrap_or(u16::MAX).max(1);
 
     let mut earlier_targets = Vec::new();
-    for (fault, kind, window) in effective_faults(evidence, &windows) {
+    for (span, kind, window) in effective_spans(evidence, &windows) {
         let active = window.injected_ns..window.undone_ns;
         let unfit = match kind.action {
             _ if 2 * kind.nodes_hit(nodes) >= nodes => continue,
             StallDisk => vec![active],
-            Slow | SlowDisk | Starve | LimitCpu => unready(probes, fault.node, &active),
+            Slow | SlowDisk | Starve | LimitCpu => unready(probes, span.node, &active),
             _ => continue,
         };
 
         // Unless a step hangs, a node waits longer after its second hand-over.
-        let earlier = earlier_targets.iter().filter(|node| **node == fault.node).count();
+        let earlier = earlier_targets.iter().filter(|node| **node == span.node).count();
         let may_back_off = kind.action != StallDisk && earlier >= 2;
-        earlier_targets.extend(window.on_leader.then_some(fault.node));
+        earlier_targets.extend(window.on_leader.then_some(span.node));
         let excuse = overlap_excuse(&windows, window)
             .or_else(|| is_busy(slowdown).then(|| busy_excuse(slowdown)))
             .or_else(|| may_back_off.then(|| "its hand-overs may have backed off".to_owned()));
 
-        for time in unfit.iter().flat_map(|unfit| leading(evidence, fault.node, unfit)) {
-            let delay = Delay { fault, state: "unfit", time, bound: limits::UNFIT_LEADS_MAX };
+        for time in unfit.iter().flat_map(|unfit| leading(evidence, span.node, unfit)) {
+            let delay = Delay { span, state: "unfit", time, bound: limits::UNFIT_LEADS_MAX };
             delay.judge(evidence, excuse.clone(), &mut finding);
         }
     }
@@ -84,7 +86,7 @@ pub(super) fn unfit_leaders_hand_over(
 
 impl Delay<'_> {
     fn judge(&self, evidence: &Evidence, excuse: Option<String>, finding: &mut Finding) {
-        let Self { fault, state, time, bound } = self;
+        let Self { span, state, time, bound } = self;
         let took = Duration::from_nanos(time.end.saturating_sub(time.start));
         if took < *bound {
             return;
@@ -94,7 +96,7 @@ impl Delay<'_> {
         let exceeded = if has_kept_leading { HAND_OVER_TIME_MAX } else { *bound };
         let text = format!(
             "node {} was {state}, but did not transfer leadership within {} s",
-            fault.node,
+            span.node,
             exceeded.as_secs()
         );
 
@@ -102,24 +104,27 @@ impl Delay<'_> {
         let lag = lag_excuse(evidence, time.clone()).filter(|_| is_explained);
         match excuse.or(lag) {
             None if has_kept_leading => {
-                let violation = Violation::in_fault(Rule::HAND_OVER, fault.fault, &text);
+                let violation = Violation::in_fault(Rule::HAND_OVER, span.fault, &text);
                 finding.record(violation.seen_at(time.end));
             }
             excuse => {
-                let miss = Violation::in_fault(Rule::HAND_OVER_TIME, fault.fault, &text);
+                let miss = Violation::in_fault(Rule::HAND_OVER_TIME, span.fault, &text);
                 finding.record_unless(excuse, miss);
             }
         }
     }
 }
 
-fn effective_faults<'a>(
+/// The spans that took effect, in the order in which they did.
+fn effective_spans<'a>(
     evidence: &'a Evidence,
     windows: &'a [Window],
-) -> impl Iterator<Item = (&'a FaultEvent, FaultKind, &'a Window)> {
-    evidence.faults_at(FaultStage::Effective).filter_map(|event| {
-        let window = windows.iter().find(|window| window.fault == event.fault)?;
-        Some((event, FaultKind::named(&event.kind)?, window))
+) -> impl Iterator<Item = (FaultSpan<'a>, FaultKind, &'a Window)> {
+    let mut spans = evidence.spans();
+    spans.retain(|span| span.effective_ns.is_some());
+    spans.sort_by_key(|span| span.effective_ns);
+    spans.into_iter().filter_map(|span| {
+        Some((span, span.kind?, windows.iter().find(|window| window.fault == span.fault)?))
     })
 }
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use stampede_chaos_history::{FaultStage, Purpose};
+use stampede_chaos_history::Purpose;
 use stampede_chaos_scenario::FaultKind;
 
 use super::harness_lag::lag_excuse;
@@ -18,7 +18,8 @@ use crate::{Evidence, Finding, Rule, Violation};
 
 pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     for window in windows.iter().filter(|window| *window.kind == *FaultKind::LOW_DISK_ALL.name()) {
-        let Some(during) = all_disks_low(evidence, window.fault) else { continue };
+        let all_low = evidence.fault(window.fault).and_then(|fault| fault.at_full_effect());
+        let Some(during) = all_low else { continue };
         // A new leader accepts orders until it has learnt the state of the other disks.
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
         let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
@@ -31,12 +32,6 @@ pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: 
             check_calls(evidence, window.fault, &during, asked, finding);
         }
     }
-}
-
-/// The period from when every node had noticed its low disk until the first had space again.
-fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
-    let times = |stage| evidence.stage_times(fault, stage);
-    Some(times(FaultStage::Effective).max()?..times(FaultStage::Healed).min()?)
 }
 
 /// Checks the calls of the kind `asked` while every disk is low. Within `bounds.first_success` of
@@ -103,7 +98,9 @@ fn check_calls(
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{FaultEvent, PaymentOutcome, StatusSample, WriteAnswer};
+    use stampede_chaos_history::{
+        FaultEvent, FaultStage, PaymentOutcome, StatusSample, WriteAnswer,
+    };
     use stampede_chaos_util::stats::MS;
 
     use super::*;

@@ -6,9 +6,8 @@
 
 use std::ops::Range;
 
-use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::balancer::{Attempt, FIRST_BUYER};
-use stampede_chaos_scenario::{Balancer, FaultKind};
+use stampede_chaos_scenario::Balancer;
 use stampede_chaos_util::slowdown::is_busy;
 use stampede_chaos_util::stats::grouped;
 
@@ -16,7 +15,7 @@ use super::harness_lag::{busy_excuse, machine_excuse, share_on_time};
 use super::shares::{Group, Second, Shares, collapses, span};
 use super::surge::overloaded_ns;
 use super::timeline::{Window, windows, without_majority};
-use crate::evidence::{OutcomeKind, RequestKind};
+use crate::evidence::{FaultSpan, OutcomeKind, RequestKind};
 use crate::{Evidence, Finding, Invariant, Rule, Violation, limits};
 
 /// The sales of a run.
@@ -208,10 +207,9 @@ fn is_running(evidence: &Evidence, node: u16, time: &Range<u64>) -> bool {
 fn faults_on_majority(evidence: &Evidence) -> Vec<Range<u64>> {
     let nodes = u16::try_from(evidence.facts.nodes.len()).unwrap_or(u16::MAX).max(1);
     let minority = (nodes - 1) / 2;
-    let on_majority = evidence.faults_at(FaultStage::Injected).filter(|fired| {
-        FaultKind::named(&fired.kind).is_none_or(|kind| kind.nodes_hit(nodes) > minority)
-    });
-    on_majority.map(|fired| evidence.until_healed(fired)).collect()
+    let mut spans = evidence.spans();
+    spans.retain(|span| span.kind.is_none_or(|kind| kind.nodes_hit(nodes) > minority));
+    spans.iter().map(FaultSpan::until_all_healed).collect()
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use stampede_chaos_history::cluster::SIGKILL;
-use stampede_chaos_history::{Bounds, FaultStage, ProcessStep, Purpose};
+use stampede_chaos_history::{Bounds, ProcessStep, Purpose};
 use stampede_chaos_scenario::{FaultKind, Mechanism};
 use stampede_chaos_util::stats::{MS, percentile};
 
@@ -23,7 +23,7 @@ use super::timeline::{
     without_majority,
 };
 use super::{hand_overs, low_disks, surge, write_stalls};
-use crate::evidence::{CallSummary, Known};
+use crate::evidence::{CallSummary, FaultSpan, Known};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
@@ -187,7 +187,7 @@ pub(crate) fn normal_latency_ns(evidence: &Evidence, writes: &[Acknowledged]) ->
 
 /// The 99th percentile from the warm-up to the first fault or the surge.
 fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
-    let first_fault = evidence.faults_at(FaultStage::Injected).map(|event| event.at_ns).min()?;
+    let first_fault = evidence.first_fault_ns()?;
     let from_ns = arrivals_start(evidence);
     let until_ns = surge::baseline_end(evidence, first_fault);
     p99(writes
@@ -336,23 +336,22 @@ fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
     let sent =
         evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
-    let counted = sent.filter(|call| {
-        call.is_write()
-            && (evidence.facts.bounds.p99_must_stay || !node_cannot_respond(evidence, call))
-    });
+    let unresponsive =
+        if evidence.facts.bounds.p99_must_stay { Vec::new() } else { unresponsive(evidence) };
+    let is_left_out = |call: &CallSummary| {
+        unresponsive.iter().any(|span| {
+            span.covers(call.node, call.invoked_ns) && span.healed_ns != Some(call.invoked_ns)
+        })
+    };
+
+    let counted = sent.filter(|call| call.is_write() && !is_left_out(call));
     p99(counted.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
 }
 
-/// Whether the call's node was paused or starved of CPU, memory or descriptors when the call was
-/// sent. Such a node cannot even redirect it.
-fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
-    let before = |stage| {
-        let own = evidence.faults_at(stage).filter(|event| event.node == call.node);
-        own.filter(|event| event.at_ns <= call.invoked_ns)
-    };
-    let open = before(FaultStage::Injected)
-        .filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
-    open.filter_map(|fired| FaultKind::named(&fired.kind)).any(|kind| {
+/// The spans in which a node was paused or starved of CPU, memory or descriptors. Such a node
+/// cannot even redirect a call.
+fn unresponsive(evidence: &Evidence) -> Vec<FaultSpan<'_>> {
+    evidence.spans_of(|kind| {
         matches!(
             kind.action.mechanism(),
             Mechanism::Pauses | Mechanism::Processors | Mechanism::Memory | Mechanism::Descriptors

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use stampede_chaos_history::{FaultEvent, FaultStage, Phase, ProcessStep};
+use stampede_chaos_history::{Phase, ProcessStep};
 use stampede_chaos_util::stats::{MS, duration, ms, timestamp};
 
 use super::service::{Service, service_outside_surge};
@@ -145,17 +145,11 @@ fn longest_pause(
 }
 
 fn active_faults(evidence: &Evidence, during: &Range<u64>) -> Vec<String> {
-    let was_healed_before = |injected: &FaultEvent| {
-        evidence
-            .faults_at(FaultStage::Healed)
-            .filter(|healed| healed.fault == injected.fault && healed.node == injected.node)
-            .any(|healed| (injected.at_ns..during.start).contains(&healed.at_ns))
-    };
-    let kinds: BTreeSet<String> = evidence
-        .faults_at(FaultStage::Injected)
-        .filter(|injected| injected.at_ns < during.end && !was_healed_before(injected))
-        .map(|injected| injected.kind.to_string())
-        .collect();
+    let spans = evidence.spans();
+    let active = spans
+        .iter()
+        .filter(|span| span.injected_ns < during.end && during.start <= *span.times().end());
+    let kinds: BTreeSet<String> = active.map(|span| span.name.to_string()).collect();
     kinds.into_iter().collect()
 }
 

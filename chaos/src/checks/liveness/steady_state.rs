@@ -8,13 +8,13 @@
 
 use std::ops::Range;
 
-use stampede_chaos_history::{FaultStage, Purpose};
+use stampede_chaos_history::Purpose;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::MS;
 
 use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{harness_lag, recovery, surge};
-use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::evidence::{CallSummary, Fault, Known, RequestKind};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
@@ -27,11 +27,7 @@ const ASKED_MIN: usize = 50;
 #[must_use]
 pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
     let mut finding = Finding::of(Invariant::SteadyState);
-    let at = |stage| evidence.faults_at(stage);
-    let Some(first_ns) = at(FaultStage::Injected).map(|event| event.at_ns).min() else {
-        // No fault was injected.
-        return finding;
-    };
+    let Some(first_ns) = evidence.first_fault_ns() else { return finding };
     // Runs of earlier versions have no such bound.
     let Some(whole_again_ms) = evidence.facts.bounds.whole_again_ms else { return finding };
     let Some(quick_ns) = recovery::normal_latency_ns(evidence, writes) else {
@@ -39,10 +35,7 @@ pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged
         finding.cannot_judge(Rule::WHOLE_AGAIN, why);
         return finding;
     };
-    let is_healed = |fault: u32, node: u16| {
-        at(FaultStage::Healed).any(|event| (event.fault, event.node) == (fault, node))
-    };
-    if let Some(open) = at(FaultStage::Injected).find(|event| !is_healed(event.fault, event.node)) {
+    if let Some(open) = evidence.spans().iter().find(|span| span.healed_ns.is_none()) {
         finding.mark_inconclusive(format!(
             "fault {} was never healed at node {}",
             open.fault, open.node
@@ -51,8 +44,8 @@ pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged
     }
     // A cluster that the operator tells to hold its traffic is not degraded.
     let resumed_ns = evidence.loss.as_ref().and_then(|loss| loss.restore.resumed_ns);
-    let ends_ns = at(FaultStage::Healed).map(|event| event.at_ns).chain(resumed_ns);
-    let last_ns = ends_ns.max().unwrap_or(first_ns);
+    let healed_ns = evidence.all_faults().iter().filter_map(Fault::healed_ns).max();
+    let last_ns = healed_ns.max(resumed_ns).unwrap_or(first_ns);
     let from_ns =
         surge::calm_from(evidence, last_ns).saturating_add(whole_again_ms.saturating_mul(MS));
     // Leave out the last `quick_ns` of the arrivals, because the tool may not have waited for those

@@ -1,18 +1,17 @@
 //! Timeline of a run: acknowledged writes, faults, and the periods with a healthy majority. V14
 //! checks it, and the verdict and the report show it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use stampede_chaos_history::{
-    FaultStage, NodeRole, OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request,
-    Text,
+    OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request, Text,
 };
-use stampede_chaos_scenario::{ActionKind, FaultKind};
+use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::hash::Map;
 
 use crate::Evidence;
-use crate::evidence::{CallSummary, Op, OutcomeKind, RequestKind};
+use crate::evidence::{CallSummary, Fault, Op, OutcomeKind, RequestKind};
 
 pub use stampede_chaos_util::stats::MS;
 
@@ -133,52 +132,24 @@ impl Window {
 /// that an earlier fault still affects do not count as healthy.
 #[must_use]
 pub(crate) fn windows(evidence: &Evidence) -> Vec<Window> {
-    let mut windows: BTreeMap<u32, Window> = BTreeMap::new();
-    let mut hit: BTreeSet<(u32, u16)> = BTreeSet::new();
-    let mut effective: BTreeSet<u32> = BTreeSet::new();
-    for event in &evidence.faults {
-        match event.stage {
-            FaultStage::Injected => {
-                let window = windows.entry(event.fault).or_insert_with(|| Window {
-                    fault: event.fault,
-                    kind: event.kind.clone(),
-                    injected_ns: event.at_ns,
-                    fired_ns: event.at_ns,
-                    healthy_ns: None,
-                    undone_ns: event.at_ns,
-                    on_leader: false,
-                    targets: 0,
-                });
-                // Keep the time at which the last target was hit, because the cluster may have had
-                // a majority until then.
-                window.injected_ns = event.at_ns;
-                window.fired_ns = event.at_ns;
-                window.on_leader |= event.role == NodeRole::Leader;
-                window.targets += usize::from(hit.insert((event.fault, event.node)));
-            }
-            FaultStage::Effective => {
-                effective.insert(event.fault);
-                // These faults are armed first, and fire only when they take effect.
-                let is_triggered = FaultKind::named(&event.kind).is_some_and(|kind| {
-                    matches!(kind.action, ActionKind::Crash | ActionKind::FillDisk)
-                });
-                if let Some(window) = windows.get_mut(&event.fault).filter(|_| is_triggered) {
-                    window.fired_ns = event.at_ns;
-                }
-            }
-            FaultStage::Healed => {
-                if let Some(window) = windows.get_mut(&event.fault) {
-                    window.undone_ns = window.undone_ns.max(event.at_ns);
-                }
-            }
-            FaultStage::Planned => {}
-        }
-    }
     let health = Health::from_evidence(evidence);
-    let windows = windows.into_values().filter(|window| effective.contains(&window.fault));
-    let mut windows: Vec<Window> = windows
-        .map(|window| Window { healthy_ns: health.first_majority_ns(window.fired_ns), ..window })
-        .collect();
+    let window = |fault: &Fault| {
+        let injected_ns = fault.injected_ns()?;
+        let fired_ns = fault.fired_ns()?;
+        let first_ns = fault.spans().next()?.injected_ns;
+        Some(Window {
+            fault: fault.number,
+            kind: fault.name.clone(),
+            injected_ns,
+            fired_ns,
+            healthy_ns: health.first_majority_ns(fired_ns),
+            undone_ns: fault.healed_ns().map_or(first_ns, |healed_ns| healed_ns.max(first_ns)),
+            on_leader: fault.hit_the_leader(),
+            targets: fault.nodes_hit().len(),
+        })
+    };
+
+    let mut windows: Vec<Window> = evidence.all_faults().iter().filter_map(window).collect();
     windows.sort_by_key(|window| window.fired_ns);
     windows
 }
@@ -270,23 +241,18 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
             ProcessStep::Started { .. } => {}
         }
     }
-    for event in &evidence.faults {
+    for span in evidence.spans() {
         // A kind from another version of the tool is treated as a kill.
-        let (takes_away, ends) = FaultKind::named(&event.kind)
-            .map_or((true, true), |kind| (kind.takes_away(), kind.ends()));
-        match event.stage {
+        let (takes_away, ends) =
+            span.kind.map_or((true, true), |kind| (kind.takes_away(), kind.ends()));
+        if takes_away && ends {
             // A node is down from the signal on, although its exit is noticed later. It is healthy
             // again from its first response.
-            FaultStage::Injected if takes_away && ends => {
-                changes.push((event.at_ns, event.node, Change::Down))
-            }
-            FaultStage::Injected if takes_away => {
-                changes.push((event.at_ns, event.node, Change::Isolated(event.fault)))
-            }
-            FaultStage::Healed if takes_away && !ends => {
-                changes.push((event.at_ns, event.node, Change::Reconnected(event.fault)))
-            }
-            _ => {}
+            changes.push((span.injected_ns, span.node, Change::Down));
+        } else if takes_away {
+            changes.push((span.injected_ns, span.node, Change::Isolated(span.fault)));
+            let reconnected = Change::Reconnected(span.fault);
+            changes.extend(span.healed_ns.map(|healed_ns| (healed_ns, span.node, reconnected)));
         }
     }
     let mut previous: Map<u16, (u64, bool)> = Map::default();

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use std::iter::once;
 use std::ops::Range;
 
-use stampede_chaos_history::{FaultEvent, FaultStage, Purpose};
+use stampede_chaos_history::Purpose;
 use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::stats::MS;
 
 use super::timeline::{Acknowledged, Window, arrivals_end, without_majority};
 use crate::Evidence;
-use crate::evidence::CallSummary;
+use crate::evidence::{CallSummary, FaultSpan};
 
 /// Finds the stalls: periods longer than `bounds.first_success` in which a client waited and no
 /// write succeeded. Returns each stall with the number of the last fault before it.
@@ -28,9 +28,11 @@ pub(crate) fn find_stalls(
     recovering: Vec<Range<u64>>,
 ) -> Vec<(u32, Range<u64>)> {
     let excused = [recovering, without_majority(evidence), low_disk_periods(evidence)].concat();
-    let injected = || evidence.faults_at(FaultStage::Injected);
-    let fired =
-        injected().map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
+    let spans = evidence.spans();
+    let fired = spans
+        .iter()
+        .map(|span| span.injected_ns)
+        .chain(windows.iter().map(|window| window.fired_ns));
     let edges: BTreeSet<u64> =
         fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
     // An armed fault may trigger after the last arrival, because payments still come then. So
@@ -43,10 +45,7 @@ pub(crate) fn find_stalls(
             > evidence.facts.bounds.first_success_ms.saturating_mul(MS)
     };
     let first_stall = |stretch: Range<u64>| {
-        let fault = injected()
-            .filter(|event| event.at_ns <= stretch.start)
-            .max_by_key(|event| event.at_ns)?
-            .fault;
+        let fault = spans.iter().rfind(|span| span.injected_ns <= stretch.start)?.fault;
         let mut waits = pauses(writes, stretch)
             .filter(is_long)
             .filter_map(|pause| noticed_part(evidence, &pause));
@@ -60,9 +59,8 @@ pub(crate) fn find_stalls(
 
 /// The periods in which every disk is low, so that new orders are rightly rejected.
 pub(crate) fn low_disk_periods(evidence: &Evidence) -> Vec<Range<u64>> {
-    let is_on_all_disks = |event: &&FaultEvent| *event.kind == *FaultKind::LOW_DISK_ALL.name();
-    let injected = evidence.faults_at(FaultStage::Injected).filter(is_on_all_disks);
-    injected.map(|event| evidence.until_healed(event)).collect()
+    let spans = evidence.spans_of(|kind| kind == FaultKind::LOW_DISK_ALL);
+    spans.iter().map(FaultSpan::until_all_healed).collect()
 }
 
 /// The gaps between acknowledgements. The ends of `during` count as acknowledgements.

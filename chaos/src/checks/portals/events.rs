@@ -148,7 +148,7 @@ pub(super) fn check_delays(
 impl<'a> EventCheck<'a> {
     fn new(expected: &'a Expected) -> Self {
         let mut by_index: Map<u64, Vec<Known>> = Map::default();
-        for (portal, events) in &expected.events {
+        for (portal, events) in &expected.model.events {
             events.iter().enumerate().for_each(|(at, event)| {
                 by_index.entry(log_index(event)).or_default().push((portal, at))
             });
@@ -166,7 +166,7 @@ impl<'a> EventCheck<'a> {
     }
 
     fn events_of(&self, portal: &str) -> &'a [Event] {
-        self.expected.events.get(portal).map_or(&[], Vec::as_slice)
+        self.expected.model.events.get(portal).map_or(&[], Vec::as_slice)
     }
 
     /// Whether a node of release 0.3.0 sent this event during an upgrade.
@@ -189,7 +189,7 @@ impl<'a> EventCheck<'a> {
         finding: &mut Finding,
     ) -> Option<Known<'a>> {
         let index = log_index(event);
-        if index > self.expected.last_index {
+        if index > self.expected.model.last_index {
             finding.doubt(1, "events are beyond the exported log");
             return None;
         }
@@ -301,7 +301,7 @@ impl<'a> EventCheck<'a> {
             return Some("has no valid signature");
         }
         let [old, new] = secrets else { return None };
-        let (rotated_at_ms, _) = self.expected.states.get(&new.log_index)?;
+        let (rotated_at_ms, _) = self.expected.model.states.get(&new.log_index)?;
         let overlap_ends_ms = *rotated_at_ms + new.overlap_ms;
         // A deposed leader may not know of the rotation, and so may keep using the old secret. The
         // sender certainly knows of it if it used the new secret, or sent an event from after the
@@ -321,7 +321,8 @@ impl<'a> EventCheck<'a> {
     /// Checks that the portal missed no event. The cluster's delivery cursor may move past an event
     /// only if the endpoint accepted the event, or the cluster lists it as a failure.
     fn check_complete(&self, progress: &Progress, read_through: u64, finding: &mut Finding) {
-        let Some((portal, events)) = self.expected.events.get_key_value(&progress.portal) else {
+        let Some((portal, events)) = self.expected.model.events.get_key_value(&progress.portal)
+        else {
             return;
         };
         let read = self.read.get(portal.as_str()).copied().unwrap_or(0);

@@ -1,8 +1,8 @@
 //! V32 and V33: portals are told what happens, stay within their quotas, and starve no other.
 //!
-//! In a run with `[portals]`, the log is replayed once more, which gives each portal's events and
-//! the quotas at each list's index. `portals.bin` is compared with these. In any run whose log sets
-//! a quota, [`orders_obey_quotas`] checks the response to each order.
+//! In a run with `[portals]`, the replay of the log gives each portal's events and the quotas at
+//! each list's index. `portals.bin` is compared with these. In any run whose log sets a quota,
+//! [`orders_obey_quotas`] checks the response to each order.
 
 mod events;
 mod fairness;
@@ -13,19 +13,14 @@ mod signature;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
 use stampede_chaos_history::wire::portals::{
     DELIVERY_MS, Entry, FLOOD_MULTIPLE, KEPT_PPM, PORTALS, SURGE_DELIVERY_MS, Seen,
 };
-use stampede_chaos_history::{DelimitedReader, Place, RunFolder};
-use stampede_chaos_model::{
-    self as model, Answer, Ledger, Log, LoggedCommand, Reply, is_newer_type, is_quota_refusal,
-};
-use stampede_chaos_proto::admin::{ListQuotasResponse, SetQuotaRequest};
-use stampede_chaos_proto::v1::Event;
+use stampede_chaos_history::{DelimitedReader, RunFolder};
+use stampede_chaos_model::{is_newer_type, is_quota_refusal};
 use stampede_chaos_scenario::{ActionKind, FaultKind, Mechanism};
 use stampede_chaos_util::stats::MS;
 
@@ -33,17 +28,18 @@ use self::restore::Histories;
 use super::case::CommitProgress;
 use super::evidence::releases::NUMBERED_EVENTS;
 use super::evidence::{CallSummary, Known};
-use super::ledger::restore::safety_violations;
+use super::ledger::restore::{OldCluster, safety_violations};
 use super::liveness::{surge, timeline};
-use super::{Evidence, Finding, Invariant};
+use super::replay::PortalModel;
+use super::{Evidence, Finding, Findings, Invariant};
 
 pub(crate) use self::quotas::orders_obey_quotas;
 pub use self::results::PortalResults;
 
-/// What the model derives from the log.
+/// What the model derives from the log, and what the run allows for.
 #[derive(Default)]
 struct Expected {
-    last_index: u64,
+    model: PortalModel,
     /// In a stored upgrade, release 0.3.0 may have served the events up to this log index.
     mixed_through: u64,
     /// In a stored upgrade, the feature level may have hidden the newer types before this index.
@@ -54,70 +50,27 @@ struct Expected {
     arrivals_start_ms: u64,
     /// The Unix times from the start of the surge until its queue had drained.
     surge_ms: Range<u64>,
-    /// By portal, in log order.
-    events: BTreeMap<String, Vec<Event>>,
-    /// Each `SetQuota`, with its log index and result.
-    quota_sets: Vec<(u64, SetQuotaRequest, Reply)>,
-    /// The ledger's time and its quotas at the log index of each quota list and each new secret.
-    states: BTreeMap<u64, (i64, ListQuotasResponse)>,
-    /// The orders that quotas refused, by reason.
-    refusals: BTreeMap<String, u64>,
 }
 
 impl Expected {
-    fn new(
-        entries: impl Iterator<Item = io::Result<(u64, model::Entry)>>,
-        levels: impl Fn(u64) -> (bool, bool),
-        seen: &[Seen],
-    ) -> io::Result<Self> {
-        let mut expected = Self::default();
-        let mut ledger = Ledger::default();
-        let named = seen.iter().filter_map(|seen| match seen {
-            Seen::QuotaList(list) => Some(list.mark?.read_index),
-            Seen::Secret(secret) => Some(secret.log_index),
-            _ => None,
-        });
-        let named: std::collections::BTreeSet<u64> = named.collect();
-        for entry in entries {
-            let (log_index, entry) = entry?;
-            ledger.take_time(entry.proposed_at_ms);
-            (ledger.has_level_five, ledger.has_level_six) = levels(log_index);
-            for (offset, command) in (0..).zip(entry.commands) {
-                let place = Place { log_index, offset };
-                let reply = ledger.apply(place, entry.proposed_at_ms, &command);
-                for event in ledger.portal_events(place, &command, &reply) {
-                    expected
-                        .events
-                        .entry(model::portal_of(&event.account_id).to_owned())
-                        .or_default()
-                        .push(event);
-                }
-                match (command, &reply.answer) {
-                    (LoggedCommand::SetQuota(request), _) => {
-                        expected.quota_sets.push((log_index, *request, reply))
-                    }
-                    (_, Answer::Refused { reason, .. }) if is_quota_refusal(reason) => {
-                        *expected.refusals.entry(reason.to_string()).or_default() += 1;
-                    }
-                    _ => {}
-                }
-            }
-            if named.contains(&log_index) {
-                expected.states.insert(log_index, (ledger.now_ms, ledger.listed_quotas()));
-            }
-            expected.last_index = log_index;
-        }
-        for events in expected.events.values_mut() {
-            // A feed lists the newer types last in their entry.
-            events.sort_by_key(|event| (events::log_index(event), is_newer_type(&event.r#type)));
-        }
-        Ok(expected)
+    fn new(model: PortalModel, evidence: &Evidence) -> Self {
+        let surge = surge::overloaded_ns(evidence);
+        let mut expected = Self {
+            model,
+            wrong_clocks_ms: wrong_clocks_ms(evidence),
+            arrivals_start_ms: unix_ms(evidence, timeline::arrivals_start(evidence)),
+            surge_ms: surge
+                .map_or(0..0, |it| unix_ms(evidence, it.start)..unix_ms(evidence, it.end)),
+            ..Self::default()
+        };
+        expected.allow_for_release(evidence);
+        expected
     }
 
     /// Allows for the events of an old release, if the run recorded one.
     fn allow_for_release(&mut self, evidence: &Evidence) {
         if evidence.predates(NUMBERED_EVENTS) {
-            for events in self.events.values_mut() {
+            for events in self.model.events.values_mut() {
                 events.retain(|event| !is_newer_type(&event.r#type));
                 events.iter_mut().for_each(|event| event.sequence = 0);
             }
@@ -138,31 +91,26 @@ impl Expected {
 pub(crate) fn check_portals(
     folder: &RunFolder,
     evidence: &Evidence,
-    findings: &mut Vec<Finding>,
+    model: Option<PortalModel>,
+    old: Option<OldCluster>,
+    findings: &mut Findings,
 ) -> Option<PortalResults> {
+    let expected = Expected::new(model?, evidence);
     let required = &evidence.facts.required_portals;
-    if required.is_empty() {
-        return None;
-    }
     let mut events_finding = Finding::of(Invariant::PortalEvents);
     let mut shares_finding = Finding::of(Invariant::PortalShares);
-    findings
-        .extract_if(.., |finding| finding.id == Invariant::PortalShares.id())
-        .for_each(|orders_finding| shares_finding.merge(orders_finding));
     let has_webhooks = required.contains_key("events");
     let mut results = PortalResults {
         flood: fairness::check(evidence, &mut shares_finding),
         ..PortalResults::default()
     };
     let surviving = read(folder, evidence).and_then(|seen| {
-        let seen = check_restore(folder, evidence, seen, &mut events_finding, &mut shares_finding)?;
-        let expected = replay(&evidence.log, evidence, &seen)?;
-        Ok((seen, expected))
+        check_restore(evidence, old, seen, &mut events_finding, &mut shares_finding)
     });
     match surviving {
-        Ok((seen, expected)) => {
-            quotas::check_calls(&seen, &expected, &mut shares_finding);
-            results.counts.clone_from(&expected.refusals);
+        Ok(seen) => {
+            quotas::check_calls(&seen, &expected.model, &mut shares_finding);
+            results.counts.clone_from(&expected.model.refusals);
             if has_webhooks {
                 let kills = timeline::windows(evidence)
                     .iter()
@@ -192,13 +140,8 @@ pub(crate) fn check_portals(
             }
         }
     }
-    findings.extend(
-        has_webhooks
-            .then_some(events_finding)
-            .into_iter()
-            .chain([shares_finding])
-            .map(Finding::conclude),
-    );
+    findings.extend(has_webhooks.then(|| events_finding.conclude()));
+    findings.add(shares_finding.conclude());
     Some(results)
 }
 
@@ -212,18 +155,6 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Vec<Seen>> {
     let seen = DelimitedReader::open(&folder.portals())
         .and_then(|entries| entries.map(known).collect::<io::Result<Vec<_>>>());
     seen.map_err(|cause| io::Error::other(format!("portals.bin: {cause}")))
-}
-
-fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected> {
-    let levels = |index| (log.has_level_five(index), log.has_level_six(index));
-    let mut expected = Expected::new(log.read_entries()?, levels, seen)?;
-    expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
-    expected.arrivals_start_ms = unix_ms(evidence, timeline::arrivals_start(evidence));
-    if let Some(surge) = surge::overloaded_ns(evidence) {
-        expected.surge_ms = unix_ms(evidence, surge.start)..unix_ms(evidence, surge.end);
-    }
-    expected.allow_for_release(evidence);
-    Ok(expected)
 }
 
 /// The lowest log index that was certainly written after `at_ns`.
@@ -257,24 +188,29 @@ fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {
 /// Checks the restore and the old cluster, if the run has them. Returns the records of the
 /// surviving history.
 fn check_restore(
-    folder: &RunFolder,
     evidence: &Evidence,
+    old: Option<OldCluster>,
     seen: Vec<Seen>,
     events_finding: &mut Finding,
     shares_finding: &mut Finding,
 ) -> io::Result<Vec<Seen>> {
-    let Some(loss) = &evidence.loss else { return Ok(seen) };
+    let (Some(loss), Some(old)) = (&evidence.loss, old) else { return Ok(seen) };
     let kept_through = loss.kept_through();
     let histories = Histories::split(&seen, kept_through)
         .ok_or_else(|| io::Error::other("portals.bin does not mark the disaster"))?;
     histories.check(events_finding);
 
-    let log = Log::read(None, &folder.old_log(), folder.scratch().join("old-log"))?;
-    let expected = replay(&log, evidence, histories.old)?;
+    let expected = Expected::new(old.portals.unwrap_or_default(), evidence);
+    if let Some(hole) = old.hole.filter(|_| expected.model.last_index == 0) {
+        for finding in [&mut *events_finding, &mut *shares_finding] {
+            finding.mark_inconclusive(format!("the old cluster's log is unusable: {hole}"));
+        }
+    }
+
     let mut old_events = Finding::of(Invariant::PortalEvents);
     let mut old_shares = Finding::of(Invariant::PortalShares);
     events::check(histories.old, &expected, &mut PortalResults::default(), &mut old_events);
-    quotas::check_calls(histories.old, &expected, &mut old_shares);
+    quotas::check_calls(histories.old, &expected.model, &mut old_shares);
     // The old cluster's records end abruptly at the disaster, so only its violations count.
     events_finding.merge(safety_violations(&old_events, "in the old cluster", kept_through));
     shares_finding.merge(safety_violations(&old_shares, "in the old cluster", kept_through));

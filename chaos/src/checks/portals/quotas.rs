@@ -7,7 +7,7 @@ use stampede_chaos_model::{Answer, Reply, is_quota_refusal};
 use stampede_chaos_proto::admin::ListQuotasResponse;
 use stampede_chaos_util::plain::plain;
 
-use super::Expected;
+use crate::replay::PortalModel;
 use crate::{Case, Finding, Invariant};
 
 /// Returns `None` unless the log sets a quota. V11 finds the same mismatches, but does not say that
@@ -54,14 +54,14 @@ pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
 
 /// Compares the operator's `SetQuota` and `ListQuotas` calls with the model. The calls are
 /// sequential, so each must take effect after the previous one.
-pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Finding) {
+pub(super) fn check_calls(seen: &[Seen], model: &PortalModel, finding: &mut Finding) {
     let mut after = 0;
     let mut next = 0;
     for seen in seen {
         match seen {
             Seen::QuotaSet(set) => {
                 finding.checked += 1;
-                let mut later = expected.quota_sets.iter().enumerate().skip(next);
+                let mut later = model.quota_sets.iter().enumerate().skip(next);
                 match later.find(|(_, (_, request, reply))| {
                     *request == set.request && is_response(reply, set)
                 }) {
@@ -71,11 +71,11 @@ pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Find
                     }),
                 }
             }
-            Seen::QuotaList(list) => check_list(list, after, expected, finding),
+            Seen::QuotaList(list) => check_list(list, after, model, finding),
             _ => {}
         }
     }
-    for (log_index, request, _) in &expected.quota_sets {
+    for (log_index, request, _) in &model.quota_sets {
         if !seen.iter().any(|seen| matches!(seen, Seen::QuotaSet(set) if set.request == *request)) {
             finding.mark_inconclusive(format!(
                 "the `SetQuota` at log index {log_index} has no recorded call"
@@ -91,13 +91,13 @@ fn is_response(reply: &Reply, set: &QuotaSet) -> bool {
         == (wire::place(set.position), set.replayed, set.refusal.as_str())
 }
 
-fn check_list(list: &ListQuotasResponse, after: u64, expected: &Expected, finding: &mut Finding) {
+fn check_list(list: &ListQuotasResponse, after: u64, model: &PortalModel, finding: &mut Finding) {
     let index = list.mark.unwrap_or_default().read_index;
-    if index > expected.last_index {
+    if index > model.last_index {
         return finding.doubt(1, "lists of quotas have an index beyond the exported log");
     }
     finding.checked += 1;
-    let fault = match expected.states.get(&index).filter(|_| index >= after) {
+    let fault = match model.states.get(&index).filter(|_| index >= after) {
         None => format!(
             "a list of quotas is older than the `SetQuota` at log index {after}, which came \
              before it"

@@ -5,15 +5,20 @@ use stampede_chaos_history::wire::portals::{
     Delivery, PortalFeedPage, Progress, QuotaSet, Reaction, Secret,
 };
 use stampede_chaos_history::{Outcome, Phase, Request};
-use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
+use stampede_chaos_model::{
+    ACCOUNT_QUOTA_EXCEEDED, Answer, LEDGER_RESTORED, Ledger, LoggedCommand, PORTAL_QUOTA_EXCEEDED,
+};
 use stampede_chaos_proto::admin::quota_limit::Limit;
-use stampede_chaos_proto::admin::{PortalQuota, QuotaLimit, QuotaTerms};
-use stampede_chaos_proto::v1::{Position, ReadMark};
+use stampede_chaos_proto::admin::{
+    ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest,
+};
+use stampede_chaos_proto::v1::{Event, Position, ReadMark};
 
 use super::signature::{event_in, is_signed_with, signature};
 use super::*;
 use crate::evidence::{OutcomeKind, RequestKind};
 use crate::fixtures::{self, AMOUNT_IDR, SERIES, at, found_by, name};
+use crate::replay::execute;
 
 const SECRETS: [&str; 2] = ["whsec_b2xk", "whsec_bmV3"];
 /// Entry n is at n times this many milliseconds.
@@ -30,7 +35,7 @@ fn quota(version: u32) -> SetQuotaRequest {
 }
 
 /// Portal `a` has events at the indexes 6, 8, 8 and 9, and portal `b` has one at 10.
-fn expected(seen: &[Seen]) -> Expected {
+fn model(seen: &[Seen]) -> PortalModel {
     let place = |order, account: &str| Request::PlaceOrder {
         order: [order; 16],
         account: account.into(),
@@ -65,19 +70,26 @@ fn expected(seen: &[Seen]) -> Expected {
         vec![client(Request::SettleRefund { payment, amount_idr: 7_500, reference: "r".into() })],
         vec![LoggedCommand::ExpireOrders { limit: 9 }],
     ];
-    let entry = |(index, commands): (u64, _)| {
-        Ok((
-            index,
-            model::Entry { term: 1, proposed_at_ms: STEP_MS * index.cast_signed(), commands },
-        ))
-    };
-    Expected::new((1..).zip(log).map(entry), |_| (true, false), seen).unwrap()
+
+    let mut model = PortalModel::new(seen.iter().cloned());
+    let mut ledger = Ledger::default();
+    ledger.has_level_five = true;
+    for (log_index, commands) in (1_u64..).zip(log) {
+        let proposed_at_ms = STEP_MS * log_index.cast_signed();
+        let entry = stampede_chaos_model::Entry { term: 1, proposed_at_ms, commands };
+        execute(&mut ledger, log_index, entry, |ledger, place, command, reply| {
+            model.command(ledger, place, command, reply);
+        });
+        model.entry(&ledger, log_index);
+    }
+    model.finish();
+    model
 }
 
 fn events_of(portal: &str) -> Vec<Event> {
     let with_id =
         |(nth, event): (usize, &Event)| Event { id: format!("{portal}{nth}"), ..event.clone() };
-    expected(&[]).events[portal].iter().enumerate().map(with_id).collect()
+    model(&[]).events[portal].iter().enumerate().map(with_id).collect()
 }
 
 /// Sent when the event happened, with the signatures of these secrets.
@@ -185,9 +197,10 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         mixed_through: record.mixed_through,
         all_types_from: record.all_types_from,
         surge_ms: record.surge_ms,
-        ..expected(&seen)
+        model: model(&seen),
+        ..Expected::default()
     };
-    let modelled = expected.events.get_mut("a").unwrap();
+    let modelled = expected.model.events.get_mut("a").unwrap();
     modelled.extend(record.withheld);
     modelled.sort_by_key(events::log_index);
     expected.allow_for_release(&record.evidence);
@@ -414,7 +427,7 @@ fn calls_about_quotas_agree_with_the_log() {
             list(5, &[("a", 1), ("b", 1)]),
         ];
         seen[at] = other;
-        texts(found_by(|finding| quotas::check_calls(&seen, &expected(&seen), finding)))
+        texts(found_by(|finding| quotas::check_calls(&seen, &model(&seen), finding)))
     };
     assert_eq!(with(3, list(10, &[])), [""; 0]);
     assert_only(&with(1, set(1, (3, 0), false, "")), "the log does not explain");
@@ -593,7 +606,7 @@ fn page(portal: &str, events: &[Event]) -> Seen {
 /// The restore keeps the log through index 7, and so only the first event.
 fn records_of_a_restore() -> Vec<Seen> {
     let old = events_of("a");
-    let mark = Event { id: "mark".into(), r#type: model::LEDGER_RESTORED.into(), ..old[1].clone() };
+    let mark = Event { id: "mark".into(), r#type: LEDGER_RESTORED.into(), ..old[1].clone() };
     let message = delivery("a", &mark, &SECRETS);
     vec![
         page("a", &old),

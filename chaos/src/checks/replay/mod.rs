@@ -2,12 +2,14 @@
 //!
 //! A single pass computes the expected response to each command and the totals at each sampled
 //! index. It also compares each read, each final scan and the watch stream with the model at the
-//! same index. The commands and their expected responses are added to the shards.
+//! same index, and derives what the portals must see. The commands and their expected responses are
+//! added to the shards.
 
 mod books;
 pub(crate) mod differences;
 mod feed;
 pub(super) mod lists;
+mod portals;
 mod present;
 mod queries;
 pub(super) mod reads;
@@ -28,6 +30,7 @@ use stampede_chaos_util::hash::Map;
 
 use self::books::BooksCheck;
 use self::feed::FeedCheck;
+pub(crate) use self::portals::PortalModel;
 use self::present::PresentCheck;
 use self::refund_pages::RefundPages;
 use self::sharding::CommandSorter;
@@ -70,6 +73,10 @@ pub struct Replay {
     pub(crate) present_states: Finding,
     /// The comparison of the replicas' books with the model, for V6.
     pub(crate) books: Finding,
+    /// The comparison of the watch stream with the model, which is V21.
+    pub(crate) watch_stream: Finding,
+    /// Present if the scenario has portals.
+    pub(crate) portals: Option<PortalModel>,
     /// The commands that only a restore may write, each with its log index.
     pub restore_commands: Vec<(u64, LoggedCommand)>,
     /// The commands that begin a recovery or set leases, each with its log index.
@@ -108,18 +115,18 @@ impl BatchSender {
 }
 
 impl Replay {
-    /// Replays the log and adds its commands to the shards. Also returns the finding for the watch
-    /// stream (V21).
+    /// Replays the log and adds its commands to the shards.
     ///
     /// # Errors
     /// The log or a temporary file cannot be read, or a temporary file cannot be written.
-    pub fn run(
+    pub(crate) fn run(
         evidence: &Evidence,
         parts: &mut Parts,
         codes: &SerialCodes,
         scratch: &Scratch,
         events: &Path,
-    ) -> io::Result<(Self, Finding)> {
+        portals: Option<PortalModel>,
+    ) -> io::Result<Self> {
         let mut commands = Sorter::create(scratch, parts.lots)?;
         let Parts { links, pieces, scans, reads, .. } = parts;
         let links: &ShardKeys = links;
@@ -142,12 +149,12 @@ impl Replay {
                 .read_entries()
                 .map(|entries| ahead(scope, BATCH_COMMANDS, entries, commands_in).flatten());
             let replay = entries.and_then(|entries| {
-                Self::execute(evidence, entries, reads, (scans, links), codes, handed)
+                Self::execute(evidence, entries, reads, (scans, links), codes, portals, handed)
             });
             (replay, hand_out.join().expect("the thread that shards the commands does not panic"))
         });
         pieces.push(sorted?);
-        Ok((replay?, watched))
+        Ok(Self { watch_stream: watched, ..replay? })
     }
 
     fn execute(
@@ -156,10 +163,11 @@ impl Replay {
         reads: &mut Reads,
         (scans, links): (&mut ScanSorter, &ShardKeys),
         codes: &SerialCodes,
+        portals: Option<PortalModel>,
         mut handed: BatchSender,
     ) -> io::Result<Self> {
         let log = &evidence.log;
-        let mut replay = Self::default();
+        let mut replay = Self { portals, ..Self::default() };
         let mut ledger = Ledger::with_room(evidence.placings, evidence.payments);
         ledger.may_omit_payouts = evidence.may_predate(PAYOUTS_AND_INDEX_CHECKS);
         ledger.lists_all_refunds = evidence.predates(REFUNDS_BY_ACCOUNT);
@@ -197,15 +205,18 @@ impl Replay {
             let term = entry.term;
             ledger.has_level_five = log.has_level_five(log_index);
             ledger.has_level_six = log.has_level_six(log_index);
-            let executed = execute(
-                &mut ledger,
-                log_index,
-                entry.proposed_at_ms,
-                entry.commands,
-                &mut feed,
-                &mut books,
-            );
+            let executed =
+                execute(&mut ledger, log_index, entry, |ledger, place, command, reply| {
+                    feed.command(ledger, place, command, reply);
+                    books.command(ledger, command, reply);
+                    if let Some(portals) = &mut replay.portals {
+                        portals.command(ledger, place, command, reply);
+                    }
+                });
             books.entry(&ledger, log_index);
+            if let Some(portals) = &mut replay.portals {
+                portals.entry(&ledger, log_index);
+            }
             let expired = expired(&ledger, log_index, &executed);
             present.entry(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
@@ -234,6 +245,7 @@ impl Replay {
         }
         handed.flush();
         drop(handed);
+        replay.portals.iter_mut().for_each(PortalModel::finish);
         replay.books = books.finish();
         replay.present_states = present.finish();
         replay.present_states.merge(feed.finish(log.last_index()));
@@ -298,20 +310,18 @@ fn commands_in(entry: &io::Result<(u64, Entry)>) -> usize {
     entry.as_ref().map_or(0, |(_, entry)| entry.commands.len())
 }
 
-fn execute(
+/// Executes an entry on the model, and calls `observe` after each command.
+pub(crate) fn execute(
     ledger: &mut Ledger,
     log_index: u64,
-    at_ms: i64,
-    commands: Vec<LoggedCommand>,
-    feed: &mut FeedCheck,
-    books: &mut BooksCheck,
+    entry: Entry,
+    mut observe: impl FnMut(&Ledger, Place, &LoggedCommand, &Reply),
 ) -> Vec<(LoggedCommand, Reply)> {
-    ledger.take_time(at_ms);
+    ledger.take_time(entry.proposed_at_ms);
     let places = (0..).map(|offset| Place { log_index, offset });
-    let executed = places.zip(commands).map(|(place, command)| {
-        let reply = ledger.apply(place, at_ms, &command);
-        feed.command(ledger, place, &command, &reply);
-        books.command(ledger, &command, &reply);
+    let executed = places.zip(entry.commands).map(|(place, command)| {
+        let reply = ledger.apply(place, entry.proposed_at_ms, &command);
+        observe(ledger, place, &command, &reply);
         (command, reply)
     });
     executed.collect()
@@ -344,11 +354,10 @@ mod tests {
     #[test]
     fn join_token_entry_advances_ledger_time_but_blank_entry_does_not() {
         let mut ledger = Ledger::default();
-        let mut feed = FeedCheck::default();
-        let mut books = BooksCheck::default();
-        assert!(execute(&mut ledger, 7, 1_000, Vec::new(), &mut feed, &mut books).is_empty());
+        let blank = |proposed_at_ms| Entry { term: 1, proposed_at_ms, commands: Vec::new() };
+        assert!(execute(&mut ledger, 7, blank(1_000), |_, _, _, _| {}).is_empty());
         assert_eq!(ledger.now_ms, 1_000);
-        execute(&mut ledger, 8, 0, Vec::new(), &mut feed, &mut books);
+        execute(&mut ledger, 8, blank(0), |_, _, _, _| {});
         assert_eq!(ledger.now_ms, 1_000);
     }
 

@@ -192,6 +192,7 @@ impl Subject {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_model::Entry;
     use stampede_chaos_proto::v1::{OrderState, PresentOrder};
 
     use super::super::execute;
@@ -203,14 +204,9 @@ mod tests {
         let mut ledger = Ledger::default();
         let mut check = PresentCheck::new(vec![(at(2), seen)]);
         for (log_index, request) in (1..).zip([open_series(1, 9), place(3), place(3), pay("one")]) {
-            let executed = execute(
-                &mut ledger,
-                log_index,
-                0,
-                vec![LoggedCommand::Client(request)],
-                &mut Default::default(),
-                &mut Default::default(),
-            );
+            let commands = vec![LoggedCommand::Client(request)];
+            let entry = Entry { term: 1, proposed_at_ms: 0, commands };
+            let executed = execute(&mut ledger, log_index, entry, |_, _, _, _| {});
             check.entry(&ledger, log_index, &executed);
         }
         let finding = check.finish().conclude();

@@ -17,8 +17,8 @@ use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
-use super::periods::{FaultPeriod, fault_periods, is_during};
 use super::raft;
+use crate::evidence::FaultSpan;
 use crate::{Evidence, Finding, Invariant};
 
 /// The node's exit code for data that does not belong to the node (`docs/reference/cli.md`).
@@ -33,17 +33,17 @@ const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 #[must_use]
 pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
-    let periods_where =
-        |is_wanted: fn(ActionKind) -> bool| fault_periods(evidence, |kind| is_wanted(kind.action));
-    let periods_with = |action| fault_periods(evidence, |kind| kind.action == action);
+    let spans_where =
+        |is_wanted: fn(ActionKind) -> bool| evidence.spans_of(|kind| is_wanted(kind.action));
+    let spans_with = |action| evidence.spans_of(|kind| kind.action == action);
 
-    let corrupted = periods_where(|action| action.flips_bits() || action == ActionKind::TearPage);
-    let shortened = periods_where(|action| action.loses_writes() && !action.reverts_disk());
+    let corrupted = spans_where(|action| action.flips_bits() || action == ActionKind::TearPage);
+    let shortened = spans_where(|action| action.loses_writes() && !action.reverts_disk());
     let damaged = [&corrupted[..], &shortened].concat();
-    let mistaken = periods_where(|action| {
+    let mistaken = spans_where(|action| {
         matches!(action, ActionKind::WrongId | ActionKind::WrongDisk) || action.reverts_disk()
     });
-    let without_folder = periods_with(ActionKind::MissingFolder);
+    let without_folder = spans_with(ActionKind::MissingFolder);
     let scan_ns = evidence.phase_start(Phase::Scan).unwrap_or(u64::MAX);
     for event in evidence
         .processes
@@ -57,14 +57,14 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
             continue;
         }
         let node = event.node;
-        let is_then = |(_, hit, times): &&FaultPeriod| *hit == node && times.contains(&event.at_ns);
-        if let Some((number, ..)) = mistaken.iter().find(is_then) {
+        let is_then = |span: &&FaultSpan| span.covers(node, event.at_ns);
+        if let Some(FaultSpan { fault, .. }) = mistaken.iter().find(is_then) {
             if code != Some(UNUSABLE) {
                 let what = format!(
                     "node {node} was started with a wrong disk or id, but did not exit with code \
                      {UNUSABLE}"
                 );
-                finding.violated_in_fault(*number, None, &what);
+                finding.violated_in_fault(*fault, None, &what);
             }
             continue;
         }
@@ -72,13 +72,13 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
             (Some(_), Some(STORAGE_CORRUPT), _) => {}
             // A shortened log can look intact until a peer contradicts it, so this exit code is
             // allowed too.
-            (Some(_), Some(UNUSABLE), _) if shortened.iter().any(|period| is_then(&period)) => {}
-            (Some((number, ..)), _, Some(SIGKILL)) => {
+            (Some(_), Some(UNUSABLE), _) if shortened.iter().any(|span| is_then(&span)) => {}
+            (Some(FaultSpan { fault, .. }), _, Some(SIGKILL)) => {
                 finding.mark_inconclusive(format!(
-                    "fault {number}: node {node} was killed before it could report the corruption"
+                    "fault {fault}: node {node} was killed before it could report the corruption"
                 ));
             }
-            (Some((number, ..)), ..) => {
+            (Some(FaultSpan { fault, .. }), ..) => {
                 let how = code.map_or_else(
                     || format!("signal {}", signal.unwrap_or(0)),
                     |code| format!("exit code {code}"),
@@ -87,9 +87,9 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
                     "node {node} was corrupted and ended with {how}, not exit code \
                      {STORAGE_CORRUPT}"
                 );
-                finding.violated_in_fault(*number, None, &what);
+                finding.violated_in_fault(*fault, None, &what);
             }
-            (None, Some(STORAGE_CORRUPT), _) if is_during(&without_folder, node, event.at_ns) => {}
+            (None, Some(STORAGE_CORRUPT), _) if without_folder.iter().any(|it| is_then(&it)) => {}
             (None, Some(code @ (STORAGE_CORRUPT | UNUSABLE)), _) => {
                 let text = format!(
                     "node {node} rejected its data with exit code {code}, but no fault had \
@@ -101,11 +101,11 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
         }
     }
     corrupted.iter().for_each(|damage| keeps_vote_and_log(evidence, damage, &mut finding));
-    for failed in periods_with(ActionKind::FailDisk) {
+    for failed in spans_with(ActionKind::FailDisk) {
         exits_with_io_code(evidence, &failed, &mut finding);
         stops_applying(evidence, &failed, &mut finding);
     }
-    for full in periods_with(ActionKind::FillDisk) {
+    for full in spans_with(ActionKind::FillDisk) {
         exits_with_io_code(evidence, &full, &mut finding);
     }
     finding
@@ -113,30 +113,22 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
 
 /// Whether an exit may be due to the teardown. A tool that is stopped during a fault terminates the
 /// node, which is not the node's failure.
-fn may_be_teardown(
-    event: &ProcessEvent,
-    damaged: &[FaultPeriod],
-    mistaken: &[FaultPeriod],
-) -> bool {
-    let is_cut_short = |(_, node, times): &FaultPeriod| {
-        *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX
-    };
+fn may_be_teardown(event: &ProcessEvent, damaged: &[FaultSpan], mistaken: &[FaultSpan]) -> bool {
+    let is_cut_short =
+        |span: &FaultSpan| span.covers(event.node, event.at_ns) && span.healed_ns.is_none();
     let was_stopped = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
     (was_stopped && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
 /// The event that shows the end of the process which the fault hit. Normally this is its exit. If
 /// the process exited before the fault was recorded, it is the start of the next process.
-fn end_of_process<'a>(
-    evidence: &'a Evidence,
-    (_, node, times): &FaultPeriod,
-) -> Option<&'a ProcessEvent> {
-    let mut events = evidence.processes_of(*node);
-    events.find(|event| times.contains(&event.at_ns) && event.step != ProcessStep::Ready)
+fn end_of_process<'a>(evidence: &'a Evidence, span: &FaultSpan) -> Option<&'a ProcessEvent> {
+    let mut events = evidence.processes.iter();
+    events.find(|event| span.covers(event.node, event.at_ns) && event.step != ProcessStep::Ready)
 }
 
-fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
-    let (number, node, _) = hit;
+fn exits_with_io_code(evidence: &Evidence, hit: &FaultSpan, finding: &mut Finding) {
+    let FaultSpan { fault, node, .. } = hit;
     let Some(ProcessStep::Exited { code: Some(code), .. }) =
         end_of_process(evidence, hit).map(|event| event.step)
     else {
@@ -148,16 +140,16 @@ fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Find
         let what = format!(
             "node {node} could not write to its disk and exited with code {code}, not {STORAGE_IO}"
         );
-        finding.violated_in_fault(*number, None, &what);
+        finding.violated_in_fault(*fault, None, &what);
     }
 }
 
 /// Reports a node that keeps applying new entries after its disk has failed. The node must be seen
 /// to do so twice, at least `IN_FLIGHT_NS` apart. Once proves nothing, because an idle or delayed
 /// node may learn of the failure only from that write.
-fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
-    let (number, node, times) = hit;
-    let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
+fn stops_applying(evidence: &Evidence, hit: &FaultSpan, finding: &mut Finding) {
+    let FaultSpan { fault, node, .. } = hit;
+    let end_ns = end_of_process(evidence, hit).map_or(*hit.times().end(), |event| event.at_ns);
     let goes_on_after = |at_ns: u64| {
         let then = at_ns.saturating_add(IN_FLIGHT_NS)..end_ns;
         let mut samples = evidence.samples_of(*node).filter(|sample| then.contains(&sample.at_ns));
@@ -168,33 +160,31 @@ fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding)
             .map(|sample| (sample.at_ns, sample.applied_index))
     };
     if let Some((_, index)) =
-        goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns))
+        goes_on_after(hit.injected_ns).and_then(|(at_ns, _)| goes_on_after(at_ns))
     {
         finding.checked += 1;
         let what = format!(
             "node {node} kept applying new entries, up to {index}, long after its disk had failed"
         );
-        finding.violated_in_fault(*number, Some(index), &what);
+        finding.violated_in_fault(*fault, Some(index), &what);
     }
 }
 
-fn keeps_vote_and_log(
-    evidence: &Evidence,
-    (number, node, times): &FaultPeriod,
-    finding: &mut Finding,
-) {
+fn keeps_vote_and_log(evidence: &Evidence, hit: &FaultSpan, finding: &mut Finding) {
+    let FaultSpan { fault, node, .. } = hit;
     let node_samples = || evidence.samples_of(*node);
-    let written_ns = times.start().saturating_sub(WRITTEN_WITHIN_NS);
+    let written_ns = hit.injected_ns.saturating_sub(WRITTEN_WITHIN_NS);
     let committed = node_samples()
         .filter(|sample| sample.at_ns <= written_ns)
         .map(|sample| sample.committed_index)
         .max()
         .unwrap_or(0);
-    let mut before = node_samples().rfind(|sample| sample.at_ns < *times.start());
+    let mut before = node_samples().rfind(|sample| sample.at_ns < hit.injected_ns);
     let known = before.map_or(&[][..], |before| &before.repair.listed);
     let is_unaware =
         |sample: &&StatusSample| sample.repair.since(known).all(ListedRepair::is_torn_write);
-    let then = node_samples().filter(|sample| times.contains(&sample.at_ns)).take_while(is_unaware);
+    let then =
+        node_samples().filter(|sample| hit.times().contains(&sample.at_ns)).take_while(is_unaware);
     for sample in then.filter(|sample| sample.role.takes_part()) {
         finding.checked += 1;
         let StatusSample { term, voted_for, last_log_index, .. } = *sample;
@@ -208,7 +198,7 @@ fn keeps_vote_and_log(
                  was committed",
                 plain(&had)
             );
-            finding.violated_in_fault(*number, Some(last_log_index), &what);
+            finding.violated_in_fault(*fault, Some(last_log_index), &what);
             // Report each fault only once.
             return;
         }

@@ -5,8 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use stampede_chaos_history::{FaultStage, NodeRole, ProcessStep, StatusSample};
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_history::{NodeRole, ProcessStep, StatusSample};
 
 use crate::{Evidence, Finding, Invariant};
 
@@ -30,21 +29,17 @@ pub(crate) struct Losses(Vec<Loss>);
 impl Losses {
     /// Includes only losses after which the node was started again.
     pub(crate) fn from_evidence(evidence: &Evidence) -> Self {
-        let is_loss =
-            |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.action.loses_disk());
-        let steps = |stage| evidence.faults_at(stage).filter(move |event| is_loss(&event.kind));
-        let losses = steps(FaultStage::Injected).filter_map(|lost| {
+        let spans = evidence.spans_of(|kind| kind.action.loses_disk());
+        let losses = spans.iter().filter_map(|lost| {
             let is_start = |step| matches!(step, ProcessStep::Started { .. });
             let mut starts = evidence.processes_of(lost.node).filter(|event| is_start(event.step));
-            let started = starts.find(|event| event.at_ns >= lost.at_ns)?;
-            let refused = steps(FaultStage::Effective)
-                .find(|event| (event.fault, event.node) == (lost.fault, lost.node));
+            let started = starts.find(|event| event.at_ns >= lost.injected_ns)?;
             Some(Loss {
                 fault: lost.fault,
                 node: lost.node,
-                lost_ns: lost.at_ns,
+                lost_ns: lost.injected_ns,
                 started_ns: started.at_ns,
-                refused_ns: refused.map(|event| event.at_ns),
+                refused_ns: lost.effective_ns,
             })
         });
         Self(losses.collect())
@@ -167,7 +162,7 @@ fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{Appended, FaultEvent};
+    use stampede_chaos_history::{Appended, FaultEvent, FaultStage};
 
     use super::*;
     use crate::fixtures::{self, stage, started};

@@ -3,7 +3,6 @@
 pub(crate) mod corruption;
 pub(crate) mod lost_disks;
 pub(crate) mod operator_mistakes;
-mod periods;
 pub mod raft;
 pub(crate) mod repairs;
 pub mod replicas;

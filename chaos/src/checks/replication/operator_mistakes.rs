@@ -9,7 +9,7 @@ use stampede_chaos_history::cluster::{
 use stampede_chaos_history::{Phase, ProcessStep};
 use stampede_chaos_scenario::{ActionKind, FaultKind};
 
-use super::periods::fault_periods;
+use crate::evidence::FaultSpan;
 use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
@@ -21,20 +21,20 @@ pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
 fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     for kind in FaultKind::all().filter(|kind| kind.action.is_mistake()) {
-        for (fault, node, times) in fault_periods(evidence, |other| other == kind) {
+        for span @ FaultSpan { fault, node, .. } in evidence.spans_of(|other| other == kind) {
             let violation = |what: &str| {
                 let text = format!("fault {fault} ({}): node {node} {what}", kind.name());
                 let rule = Rule::of_check(Invariant::DiskFaults.id());
                 Violation { fault: Some(fault), ..Violation::of(rule, text) }
             };
             finding.checked += 1;
-            if *times.end() == u64::MAX {
+            if span.healed_ns.is_none() {
                 if faults_ended {
                     finding.record(violation("did not rejoin, although the mistake was corrected"));
                 }
                 continue;
             }
-            for event in evidence.processes_of(node).filter(|event| times.contains(&event.at_ns)) {
+            for event in evidence.processes.iter().filter(|it| span.covers(it.node, it.at_ns)) {
                 let ProcessStep::Exited { code, signal } = event.step else { continue };
                 let how = match code {
                     Some(code) if explains_exit(kind.action, code) => continue,

@@ -15,7 +15,6 @@ use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
 use super::lost_disks::Losses;
-use super::periods::{fault_periods, is_during};
 use crate::{Case, Evidence, Finding, Invariant};
 
 fn finding() -> Finding {
@@ -29,9 +28,9 @@ pub(crate) fn raft_invariants(evidence: &Evidence) -> Finding {
     let starts_and_exits = starts_and_exits(&evidence.processes);
     let losses = Losses::from_evidence(evidence);
     let damaged_starts = starts_after_losses(evidence);
-    let periods_with = |action| fault_periods(evidence, |kind| kind.action == action);
-    let late_mounts = periods_with(ActionKind::LateMount);
-    let lost_snapshots = periods_with(ActionKind::LostSnapshots);
+    let spans_with = |action| evidence.spans_of(|kind| kind.action == action);
+    let late_mounts = spans_with(ActionKind::LateMount);
+    let lost_snapshots = spans_with(ActionKind::LostSnapshots);
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
         finding.checked += 1;
@@ -39,7 +38,7 @@ pub(crate) fn raft_invariants(evidence: &Evidence) -> Finding {
         // The node's volume is not mounted yet. Skip the sample, so that the state after the mount
         // is compared with the state before the fault.
         if sample.role == NodeRole::Uninitialized
-            && is_during(&late_mounts, sample.node, sample.at_ns)
+            && late_mounts.iter().any(|span| span.covers(sample.node, sample.at_ns))
         {
             continue;
         }
@@ -64,8 +63,8 @@ pub(crate) fn raft_invariants(evidence: &Evidence) -> Finding {
             let is_repaired =
                 reports_loss(before, sample) && (restarted || uptime_shows_restart(before, sample));
             if !is_repaired && !damaged_starts.iter().any(is_between) {
-                let lost_snapshot =
-                    restarted && is_during(&lost_snapshots, sample.node, sample.at_ns);
+                let lost_snapshot = restarted
+                    && lost_snapshots.iter().any(|span| span.covers(sample.node, sample.at_ns));
                 state_is_monotonic(before, sample, restarted, lost_snapshot, &mut finding);
             }
         }
@@ -100,11 +99,11 @@ fn reports_loss(before: &StatusSample, after: &StatusSample) -> bool {
 
 /// The nodes and times of the starts on a disk from which a fault had removed writes.
 fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
-    let losses = fault_periods(evidence, |kind| kind.action.loses_writes());
+    let losses = evidence.spans_of(|kind| kind.action.loses_writes());
     let starts =
         evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
     let starts = starts.map(|event| (event.node, event.at_ns));
-    starts.filter(|(node, at_ns)| is_during(&losses, *node, *at_ns)).collect()
+    starts.filter(|(node, at_ns)| losses.iter().any(|span| span.covers(*node, *at_ns))).collect()
 }
 
 /// Whether the node's uptime shows a restart between two samples. The tool can miss a restart: on a

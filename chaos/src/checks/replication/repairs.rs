@@ -7,14 +7,14 @@ use std::ops::RangeInclusive;
 
 use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::cluster::repair::ListedRepair;
-use stampede_chaos_history::{FaultStage, NodeRole, ProcessStep, StatusSample};
+use stampede_chaos_history::{ProcessStep, StatusSample};
 use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
 use super::corruption::UNUSABLE;
-use super::periods::{FaultPeriod, fault_periods};
+use crate::evidence::FaultSpan;
 use crate::{Evidence, Finding, Invariant};
 
 /// A status of a process can be recorded this long after its exit.
@@ -44,10 +44,10 @@ pub(crate) fn repairs_match_faults(evidence: &Evidence) -> Finding {
         }
     }
     for kind in FaultKind::all().filter(|kind| kind.action.loses_writes()) {
-        for period in fault_periods(evidence, |other| other == kind) {
-            loss_is_reported(evidence, kind, &period, &sightings, &mut finding);
+        for span in evidence.spans_of(|other| other == kind) {
+            loss_is_reported(evidence, kind, span, &sightings, &mut finding);
             if kind.action.is_in_outage() {
-                names_the_leader(evidence, &period, &mut finding);
+                names_the_leader(evidence, span, &mut finding);
             }
         }
     }
@@ -88,8 +88,10 @@ fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting
         action if action.loses_writes() => repair.cause != "divergence",
         _ => repair.is_torn_write() && kind.ends() && !kind.action.is_orderly(),
     };
-    let overlaps = |(_, hit, period): &FaultPeriod| {
-        hit == node && period.start() <= times.end() && times.start() <= period.end()
+    let overlaps = |span: &FaultSpan| {
+        span.node == *node
+            && span.injected_ns <= *times.end()
+            && times.start() <= span.times().end()
     };
     let was_killed = || {
         let then = times.start().saturating_sub(LATE_STATUS_NS)..=*times.end();
@@ -97,7 +99,7 @@ fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting
         events
             .any(|event| matches!(event.step, ProcessStep::Exited { code, .. } if code != Some(0)))
     };
-    fault_periods(evidence, explains).iter().any(overlaps) || repair.is_torn_write() && was_killed()
+    evidence.spans_of(explains).iter().any(overlaps) || repair.is_torn_write() && was_killed()
 }
 
 /// Checks that a node which lost synced data repairs itself or exits.
@@ -108,19 +110,20 @@ fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting
 fn loss_is_reported(
     evidence: &Evidence,
     kind: FaultKind,
-    (fault, node, times): &FaultPeriod,
+    span: FaultSpan,
     sightings: &[Sighting],
     finding: &mut Finding,
 ) {
+    let FaultSpan { fault, node, .. } = span;
+    let times = span.times();
     let then = || evidence.statuses.iter().filter(|sample| times.contains(&sample.at_ns));
-    let node_samples = || then().filter(|sample| sample.node == *node);
-    let injected = evidence.faults_at(FaultStage::Injected).find(|event| event.fault == *fault);
-    let term = injected.map_or(0, |event| event.term);
+    let node_samples = || then().filter(|sample| sample.node == node);
+    let term = evidence.fault(fault).and_then(|fault| fault.terms().next()).unwrap_or(0);
     let has_same_leader = !kind.action.is_in_outage() && then().all(|sample| sample.term <= term);
     if kind.action.reverts_disk() && evidence.may_trust_copies() && !has_same_leader {
         return;
     }
-    let mut events = evidence.processes_of(*node).filter(|event| times.contains(&event.at_ns));
+    let mut events = evidence.processes_of(node).filter(|event| times.contains(&event.at_ns));
     if events.any(|event| {
         matches!(event.step, ProcessStep::Exited { code: Some(STORAGE_CORRUPT | UNUSABLE), .. })
     }) {
@@ -129,7 +132,7 @@ fn loss_is_reported(
     finding.checked += 1;
     let is_listed = sightings
         .iter()
-        .any(|sighting| sighting.node == *node && times.contains(sighting.times.end()));
+        .any(|sighting| sighting.node == node && times.contains(sighting.times.end()));
     // A repair whose only cause is the restart is not listed.
     if is_listed
         || kind.action.reverts_disk()
@@ -138,32 +141,25 @@ fn loss_is_reported(
     {
         return;
     }
-    if node_samples().next().is_none() || evidence.history_is_cut && *times.end() == u64::MAX {
+    if node_samples().next().is_none() || evidence.history_is_cut && span.healed_ns.is_none() {
         return finding.mark_inconclusive(format!(
             "fault {fault}: the history does not show how node {node} came back"
         ));
     }
     let what = format!("node {node} lost synced data, but neither repaired itself nor exited");
-    finding.violated_in_fault(*fault, None, &what);
+    finding.violated_in_fault(fault, None, &what);
 }
 
 /// Checks that while the old leader is down, a node in repair lists that leader in `waits_for`.
-fn names_the_leader(
-    evidence: &Evidence,
-    (fault, node, times): &FaultPeriod,
-    finding: &mut Finding,
-) {
-    let planned = evidence.faults_at(FaultStage::Planned).filter(|event| event.fault == *fault);
-    let leaders = planned.filter(|event| event.role == NodeRole::Leader);
-    let Some(leader) = leaders.max_by_key(|event| event.term).map(|event| event.node) else {
-        return;
-    };
-    let mut later = evidence.processes_of(leader).filter(|event| event.at_ns >= *times.start());
+fn names_the_leader(evidence: &Evidence, span: FaultSpan, finding: &mut Finding) {
+    let FaultSpan { fault, node, .. } = span;
+    let Some(leader) = evidence.fault(fault).and_then(|it| it.planned_leader()) else { return };
+    let mut later = evidence.processes_of(leader).filter(|event| event.at_ns >= span.injected_ns);
     let Some(back) = later.find(|event| matches!(event.step, ProcessStep::Started { .. })) else {
         return;
     };
-    let hold = *times.start()..back.at_ns;
-    let last = evidence.samples_of(*node).rfind(|sample| hold.contains(&sample.at_ns));
+    let hold = span.injected_ns..back.at_ns;
+    let last = evidence.samples_of(node).rfind(|sample| hold.contains(&sample.at_ns));
     let Some(last) = last.filter(|sample| sample.repair.is_in_progress()) else { return };
     let member = evidence
         .samples_of(leader)
@@ -174,7 +170,7 @@ fn names_the_leader(
         let named = &last.repair.waits_for;
         let what =
             format!("node {node} needs member {member}, but says it waits for {}", plain(&named));
-        finding.violated_in_fault(*fault, None, &what);
+        finding.violated_in_fault(fault, None, &what);
     }
 }
 

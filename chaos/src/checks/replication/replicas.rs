@@ -10,7 +10,8 @@ use crate::{Evidence, Finding, Invariant};
 #[must_use]
 pub(crate) fn replicas_agree(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::ReplicasAgree);
-    let reported = evidence.digests.iter().map(|(node, index, digest)| (*node, *index, &**digest));
+    let reported =
+        evidence.digests.iter().map(|(_, node, index, digest)| (*node, *index, &**digest));
     let sampled =
         evidence.statuses.iter().map(|sample| (sample.node, sample.applied_index, &*sample.digest));
     let scanned = evidence
@@ -86,7 +87,7 @@ pub const fn is_comparable(index: u64, digest: &str) -> bool {
 
 /// A node must have a digest for each index that it applied. A missing one could hide a divergence.
 fn no_digest_is_skipped(evidence: &Evidence, finding: &mut Finding) {
-    for (node, index, _) in evidence.digests.iter().filter(|(.., digest)| digest.is_empty()) {
+    for (_, node, index, _) in evidence.digests.iter().filter(|(.., digest)| digest.is_empty()) {
         finding.violated(&[], Some(*index), || {
             format!("node {node} has digests before and after index {index}, but none for it")
         });
@@ -149,7 +150,7 @@ mod tests {
     fn missing_digest_is_not_agreement() {
         let scans = [scanned(1, 9, "nine"), scanned(2, 9, "nine"), scanned(3, 9, "")];
         assert_eq!(check(vec![], &scans, &[1, 2, 3]), (5, 0, 1));
-        let digests = vec![(1, 4, "four".into()), (2, 4, "".into())];
+        let digests = vec![(0, 1, 4, "four".into()), (0, 2, 4, "".into())];
         let finding = replicas_agree(&Evidence { digests, ..Evidence::default() });
         assert_eq!(
             finding.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(),

@@ -4,7 +4,6 @@
 //! it cites. One defect usually fails several checks at once, and the most specific check is then
 //! listed first. A violation that names the defect itself is listed first regardless of its time.
 
-use stampede_chaos_history::{HistoryReader, Record, RunFolder};
 use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::stats::ms;
 
@@ -93,26 +92,21 @@ fn likely_cause(by_time: &[Onset]) -> Option<usize> {
 
 /// Dates V13's violations by the first report of a second digest. The entry's commit may be much
 /// earlier, because a node applies entries again after a restart.
-pub(super) fn date_divergences(folder: &RunFolder, evidence: &Evidence, findings: &mut [Finding]) {
+pub(super) fn date_divergences(evidence: &Evidence, findings: &mut [Finding]) {
     let id = Invariant::ReplicasAgree.id();
     let violated = findings.iter_mut().find(|finding| finding.id == id && finding.violations > 0);
     let Some(finding) = violated else { return };
 
-    let mut first_digests = Map::default();
-    for record in HistoryReader::readable(&folder.history()) {
-        let (at_ns, index, digest) = match record {
-            Record::Digest { at_ns, log_index, digest, .. } => (at_ns, log_index, digest),
-            Record::Status(sample) => (sample.at_ns, sample.applied_index, sample.digest),
-            _ => continue,
-        };
-        let loss = evidence.loss.as_ref();
-        let is_discarded =
-            loss.is_some_and(|loss| loss.is_old(at_ns) && index > loss.kept_through());
-        if is_discarded || digest.is_empty() {
-            continue;
-        }
+    let reported =
+        evidence.digests.iter().map(|(at_ns, _, index, digest)| (*at_ns, *index, digest));
+    let sampled = evidence.statuses.iter().map(|it| (it.at_ns, it.applied_index, &it.digest));
+    let mut reports: Vec<_> =
+        reported.chain(sampled).filter(|(.., digest)| !digest.is_empty()).collect();
+    reports.sort_by_key(|(at_ns, ..)| *at_ns);
 
-        if *first_digests.entry(index).or_insert_with(|| digest.clone()) != digest {
+    let mut first_digests = Map::default();
+    for (at_ns, index, digest) in reports {
+        if *first_digests.entry(index).or_insert(digest) != digest {
             finding.date_entry(index, at_ns);
         }
     }

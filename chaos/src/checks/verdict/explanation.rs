@@ -37,7 +37,7 @@ impl Verdict {
             return;
         }
         let mut findings = self.findings();
-        date_divergences(folder, evidence, &mut findings);
+        date_divergences(evidence, &mut findings);
         let onsets = onsets(evidence, &self.fault_times, &self.decisive(&findings));
         let is_busy = self.busy_machine_note().is_some();
         let sentence = if let Some(cause) = onsets.first() {

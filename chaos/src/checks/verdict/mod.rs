@@ -19,7 +19,6 @@ use stampede_chaos_history::capacity::Capacity;
 use stampede_chaos_util::stats::{MS, Spread, float, ms, tenths};
 
 use crate::documents::DocumentResults;
-use crate::failures_2024::failures_2024;
 use crate::ledger::payouts::RefundResults;
 use crate::live::{Narrowed, narrowed};
 use crate::liveness::alerts::AlertSpan;
@@ -31,9 +30,9 @@ use crate::liveness::run_stats::RunStats;
 use crate::liveness::service::{answered_percent, first_attempts, latency, traffic};
 use crate::liveness::timeline::{self, Acknowledged};
 use crate::measurement::Measurement;
+use crate::pipeline::{Cluster, Results};
 use crate::portals::PortalResults;
-use crate::provoked::mark_unprovoked;
-use crate::{Evidence, Finding, Invariant, Replay, ShardResults, coverage};
+use crate::{Evidence, Finding, Invariant, coverage};
 
 pub use crate::liveness::service::Latency;
 pub(crate) use crate::liveness::service::is_answered;
@@ -271,31 +270,22 @@ pub struct Availability {
 
 impl Verdict {
     /// Combines the checker's findings with the run's statistics.
-    #[must_use]
-    pub fn of(
-        evidence: &Evidence,
-        replay: &Replay,
-        writes: &[Acknowledged],
-        mut shard_results: ShardResults,
-        mut invariants: Vec<Finding>,
-        durations: CheckDurations,
-    ) -> Self {
-        std::mem::take(&mut shard_results.failures.tally).record(evidence, &mut invariants);
+    pub(crate) fn of(cluster: &Cluster, results: Results, durations: CheckDurations) -> Self {
+        let Cluster { evidence, writes, shards, .. } = cluster;
+        let Results { invariants, failures_2024, refunds, documents, portals, alerts } = results;
 
         let facts = &evidence.facts;
         let traffic = traffic(evidence);
         let traffic_s = traffic
             .as_ref()
             .map_or(0.0, |traffic| seconds(traffic.end.saturating_sub(traffic.start)));
-        let issues = &shard_results.issued_ns;
+        let issues = &shards.issued_ns;
         let issued_in_traffic = traffic
             .as_ref()
             .map_or(0, |traffic| issues.iter().filter(|at| traffic.contains(at)).count());
         let orders_issued = issues.len() as u64;
         let leader_kills =
             timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
-        let failures_2024 =
-            failures_2024(evidence, replay, writes, shard_results.failures, &invariants);
         let findings = [&invariants[..], &failures_2024].concat();
         Self {
             schema: VERDICT_SCHEMA,
@@ -315,21 +305,18 @@ impl Verdict {
             } else {
                 0.0
             },
-            payments_recovered: facts
-                .reconciliations
-                .as_ref()
-                .map(|_| shard_results.payments_recovered),
+            payments_recovered: facts.reconciliations.as_ref().map(|_| shards.payments_recovered),
             sizing: facts.sizing,
             capacity: None,
-            bulk: shard_results.bulk.result(evidence),
-            refunds: None,
-            documents: None,
-            portals: None,
+            bulk: shards.bulk.result(evidence),
+            refunds,
+            documents,
+            portals,
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,
             write_pause_ms: pause(timeline::write_pauses(evidence, writes)),
             stats: Some(RunStats::measure(evidence, writes, issued_in_traffic as u64)),
-            invariants: mark_unprovoked(evidence, invariants),
+            invariants,
             failures_2024,
             goodput: goodput(evidence),
             footprints: growths(evidence),
@@ -340,7 +327,7 @@ impl Verdict {
             latency_ms: latency(evidence, writes.iter()),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),
-            alerts: None,
+            alerts,
             availability: traffic.and_then(|traffic| availability(evidence, writes, &traffic)),
             traffic_s: tenths(traffic_s),
             run_s: Some(tenths(seconds(evidence.last_ns))),

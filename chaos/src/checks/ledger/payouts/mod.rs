@@ -24,7 +24,7 @@ use stampede_chaos_util::hash::{Map, Set};
 use self::attempts::{AttemptId, Attempts, recovery_end_ms};
 use self::books::{Books, Transfer};
 use self::refunds::Recorded;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Findings, Invariant};
 
 pub(crate) use self::results::RefundResults;
 
@@ -41,23 +41,25 @@ struct Observed {
     recovered_at_ms: i64,
 }
 
-/// Returns `None` unless the scenario has the nodes pay refunds.
+/// Adds V30 to the `findings`, if the scenario has the nodes pay refunds.
 pub(crate) fn refunds_are_paid_once(
     folder: &RunFolder,
     evidence: &Evidence,
-) -> Option<(Finding, Option<RefundResults>)> {
+    findings: &mut Findings,
+) -> Option<RefundResults> {
     let required = &evidence.facts.required_refunds;
     if required.is_empty() {
         return None;
     }
-    Some(match Observed::read(folder, evidence) {
+    match Observed::read(folder, evidence) {
         Ok(seen) => {
             let results = RefundResults::from_observed(
                 &seen,
                 evidence.phase_start(Phase::WarmUp),
                 evidence.facts.started_at_ms,
             );
-            (check(&seen, &results.counts, required), Some(results))
+            findings.add(check(&seen, &results.counts, required));
+            Some(results)
         }
         Err(cause) => {
             let mut finding = Finding::of(Invariant::RefundsPaidOnce);
@@ -66,9 +68,10 @@ pub(crate) fn refunds_are_paid_once(
             if !folder.old_log().exists() {
                 transfers_are_single(read_books(folder), &mut finding);
             }
-            (finding, None)
+            findings.add(finding);
+            None
         }
-    })
+    }
 }
 
 fn read_books(folder: &RunFolder) -> Books {

@@ -18,7 +18,8 @@ use stampede_chaos_util::plain::plain;
 use super::serials::{Claim, claims_do_not_overlap};
 use crate::evidence::Loss;
 use crate::evidence::loss::LostSerials;
-use crate::{Evidence, Finding, Invariant, Replay, Violation};
+use crate::replay::PortalModel;
+use crate::{Evidence, Finding, Findings, Invariant, Replay, Violation};
 
 /// The reasons with which a watcher's cursor from another history is refused.
 const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
@@ -345,37 +346,35 @@ fn steps_succeed(restore: &RestoreFacts, finding: &mut Finding) {
 
 /// The results of all checks on the cluster that the disaster destroyed.
 #[derive(Debug)]
-pub struct OldCluster {
-    pub findings: Vec<Finding>,
+pub(crate) struct OldCluster {
+    pub(crate) findings: Findings,
     /// Why its log is incomplete.
-    pub hole: Option<String>,
+    pub(crate) hole: Option<String>,
+    pub(crate) portals: Option<PortalModel>,
 }
 
 /// Adds the old cluster's safety violations to the `findings` of the surviving history. Also copies
 /// V1's violations to V24, because a missing write is a loss that the restore did not announce.
-pub(crate) fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
-    let durability = findings
-        .iter()
-        .find(|finding| finding.id == Invariant::Durability.id())
-        .cloned()
-        .unwrap_or_default();
-    for finding in findings {
-        if let Some(old) = old.findings.iter().find(|old| old.id == finding.id) {
-            finding.merge(safety_violations(old, "in the old cluster", kept_through));
-        }
-        if finding.id == Invariant::Restore.id() {
-            finding.merge(safety_violations(&durability, "beyond the announced loss", u64::MAX));
-            old.hole
-                .iter()
-                .for_each(|hole| finding.mark_inconclusive(format!("in the old cluster: {hole}")));
+pub(crate) fn combine(findings: &mut Findings, old: &OldCluster, kept_through: u64) {
+    let durability = findings.get(Invariant::Durability).cloned().unwrap_or_default();
+    for &invariant in Invariant::ALL {
+        if let (Some(_), Some(old)) = (findings.get(invariant), old.findings.get(invariant)) {
+            findings.add(safety_violations(old, "in the old cluster", kept_through));
         }
     }
+
+    let mut restore = Finding::of(Invariant::Restore);
+    restore.merge(safety_violations(&durability, "beyond the announced loss", u64::MAX));
+    if let Some(hole) = &old.hole {
+        restore.mark_inconclusive(format!("in the old cluster: {hole}"));
+    }
+    findings.add(restore);
 }
 
 /// Copies the safety violations of `source`, with `prefix` before each text. A log index after
 /// `last_index` is dropped, because the report can show only entries of the surviving log.
 pub(crate) fn safety_violations(source: &Finding, prefix: &str, last_index: u64) -> Finding {
-    let mut finding = Finding::default();
+    let mut finding = Finding::new(&source.id, &source.name);
     for shown in source.shown.iter().filter(|shown| !shown.rule.is_objective()) {
         let copy = Violation::of(shown.rule.clone(), format!("{prefix}: {}", shown.text));
         let log_index = shown.log_index.filter(|index| *index <= last_index);

@@ -1,6 +1,6 @@
 //! Boundary tests for each bound of V14.
 
-use stampede_chaos_history::{FaultEvent, MachineSync};
+use stampede_chaos_history::{FaultEvent, FaultStage, MachineSync};
 
 use super::*;
 use crate::evidence::{OutcomeKind, RequestKind};

@@ -5,6 +5,7 @@ use stampede_chaos_history::{Bounds, RestoreFacts, RunFacts};
 use super::*;
 use crate::evidence::{Loss, Op};
 use crate::fixtures::{call, found_by, not_done, pay, place, placed_at, refused, unknown};
+use stampede_chaos_history::FaultStage;
 
 const QUICK_NS: u64 = 50 * MS;
 
