@@ -53,7 +53,7 @@ pub(crate) fn reads_match_model(evidence: &Evidence, replay: &Replay) -> Finding
     for (op, index, fault) in &replay.read_faults {
         finding.violated(&[*op], Some(*index), || fault.clone());
     }
-    finding.merge(replay.present_states.clone());
+    finding.adopt(replay.present_states.clone());
     finding.doubt(replay.reads_beyond, "reads have an index beyond the exported log");
     finding.inconclusive_if_empty("no call got a response")
 }

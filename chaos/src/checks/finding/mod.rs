@@ -312,14 +312,26 @@ impl Finding {
         other.shown.into_iter().for_each(|violation| self.show(violation));
         self.keep_earlier_cause(other.cause);
         self.measurements.merge(other.measurements);
-        for Doubt { rule, text } in other.inconclusive {
+        for doubt in other.inconclusive {
             // Every shard may give the same reason.
-            if self.inconclusive.iter().all(|doubt| doubt.text != text) {
-                self.cannot_judge(rule, text);
+            if !self.inconclusive.contains(&doubt) {
+                self.cannot_judge(doubt.rule, doubt.text);
             }
         }
         other.unchecked.iter().for_each(|(what, count)| self.doubt(*count, what));
         self.if_empty = self.if_empty.take().or(other.if_empty);
+    }
+
+    /// Adds the results of another check, or of a part that has no id, as results of this check's
+    /// own rule. They must all concern safety.
+    pub(crate) fn adopt(&mut self, mut other: Self) {
+        let own = Rule::of_check(&self.id);
+        let broken = other.shown.iter_mut().chain(&mut other.cause).map(|shown| &mut shown.rule);
+        for rule in broken.chain(other.inconclusive.iter_mut().map(|doubt| &mut doubt.rule)) {
+            assert!(!rule.is_objective(), "{} is an objective", rule.name);
+            *rule = own.clone();
+        }
+        self.merge(other);
     }
 
     /// Finalises the finding once the whole run has been examined.
@@ -357,6 +369,13 @@ mod tests {
         let mut few = violated(1);
         few.merge(violated(1));
         assert_eq!((few.violations, few.shown.len()), (2, 2));
+    }
+
+    #[test]
+    fn adopted_violation_breaks_the_rule_of_its_new_check() {
+        let mut restore = Finding::of(Invariant::Restore);
+        restore.adopt(violated(1));
+        assert_eq!(restore.shown[0].rule.name, "V24.restore");
     }
 
     #[test]

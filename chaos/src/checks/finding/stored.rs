@@ -139,7 +139,7 @@ impl From<Stored> for Finding {
 fn earlier_rule(check: &str, text: &String, objectives: &[String]) -> Rule {
     let class = if objectives.contains(text) { Class::Objective } else { Class::Safety };
     match class {
-        Class::Objective if text.starts_with("service stayed down") => Rule::POSSIBLE_OUTAGE,
+        Class::Objective if text.contains("stayed down for") => Rule::POSSIBLE_OUTAGE,
         Class::Safety if text == "the run did not finish" => Rule::FINISHED,
         Class::Objective | Class::Safety => Rule { name: check.to_owned().into(), class },
     }
@@ -155,7 +155,7 @@ mod tests {
         let mut finding = Finding::new("V14", "recovery");
         finding.record(Violation::of(Rule::P99, "slow".into()));
         finding.violated(&[1], Some(2), || "lost".into());
-        finding.cannot_judge(Rule::POSSIBLE_OUTAGE, "service stayed down for 12 s");
+        finding.cannot_judge(Rule::POSSIBLE_OUTAGE, "fault 1: sales stayed down for 12 s");
         finding.mark_inconclusive("a gap");
         finding
     }

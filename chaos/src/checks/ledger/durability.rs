@@ -79,7 +79,7 @@ pub(crate) fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Findin
             finding.mark_inconclusive(format!("node {node} was not scanned"));
         }
     }
-    finding.merge(replay.records.clone());
+    finding.adopt(replay.records.clone());
     for node in &replay.scans_beyond {
         finding.mark_inconclusive(format!(
             "node {node} was scanned at an index that the exported log lacks"

@@ -98,7 +98,7 @@ pub(crate) fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -
             });
         }
     }
-    finding.merge(replay.books.clone());
+    finding.adopt(replay.books.clone());
     finding.inconclusive_if_empty("no totals were sampled")
 }
 

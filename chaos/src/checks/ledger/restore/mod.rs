@@ -43,7 +43,7 @@ pub(crate) fn loss_is_as_announced(
     };
     let all_claims: Vec<Claim> = claims.iter().copied().chain(other_claims(loss)).collect();
     finding.checked += all_claims.len() as u64;
-    finding.merge(claims_do_not_overlap(all_claims));
+    finding.adopt(claims_do_not_overlap(all_claims));
     complication::check(&loss.restore, &mut finding);
     kept_history_is_the_old_one(&loss.restore, &mut finding);
     log_records_the_restore(evidence, replay, &loss.restore, &mut finding);
@@ -364,7 +364,7 @@ pub(crate) fn combine(findings: &mut Findings, old: &OldCluster, kept_through: u
     }
 
     let mut restore = Finding::of(Invariant::Restore);
-    restore.merge(safety_violations(&durability, "beyond the announced loss", u64::MAX));
+    restore.adopt(safety_violations(&durability, "beyond the announced loss", u64::MAX));
     if let Some(hole) = &old.hole {
         restore.mark_inconclusive(format!("in the old cluster: {hole}"));
     }
