@@ -14,7 +14,7 @@ pub(super) fn decide<V: LedgerView>(
     action: &Action,
 ) -> Result<Decision, V::Error> {
     let ledger = view.drill(drill)?;
-    let Decision { reply, mut changes } = super::decide(&ledger, step, None, action)?;
+    let Decision { reply, mut changes } = super::decide(&ledger.as_ref(), step, None, action)?;
     // Advance the drill ledger's clock, which must not be behind any of that ledger's records.
     if let Some(Change::Totals(totals)) =
         changes.iter_mut().find(|change| matches!(change, Change::Totals(_)))

@@ -51,13 +51,16 @@ use super::totals::Totals;
 ///
 /// # Errors
 /// The view could not be read. A refusal is an outcome, not an error.
-pub fn apply<V: LedgerView>(
-    view: &V,
+pub fn apply<E>(
+    view: &dyn LedgerView<Error = E>,
     level: FeatureLevel,
     place: Place,
     now: LedgerTime,
     command: &Command,
-) -> Result<Decision, V::Error> {
+) -> Result<Decision, E> {
+    // The rules get the trait object, so that they are compiled once and not for each kind of view.
+    let view = &view;
+
     // Consensus never proposes a command above the level in force. If a history claims to have
     // executed such a command, this refusal makes its replay fail.
     if level < command.level() {
