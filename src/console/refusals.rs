@@ -47,10 +47,10 @@ pub(super) fn to_wire(refused: &TrailCommand) -> Option<RefusedCommand> {
         }
         Effect::Payment(_) | Effect::ReappliedPayment => RefusedAction::Payment,
         Effect::Void => RefusedAction::Void,
-        Effect::Stamping { .. } | Effect::Seal(_) => RefusedAction::Stamping,
+        Effect::Stamping { .. } | Effect::Seal => RefusedAction::Stamping,
         Effect::Reversal { .. } | Effect::Dispute => RefusedAction::Reversal,
         Effect::Correction { .. } => RefusedAction::Correction,
-        Effect::RestoredSale(_) | Effect::RestoredStamping(_) => RefusedAction::Receipt,
+        Effect::RestoredSale(_) | Effect::RestoredStamping => RefusedAction::Receipt,
         Effect::Other if description.order.is_some() => RefusedAction::Cancellation,
         Effect::Settlement(_)
         | Effect::Payout(_)

@@ -249,11 +249,11 @@ impl Action {
             Effect::Order { .. }
             | Effect::Void
             | Effect::Stamping { .. }
-            | Effect::Seal(_)
+            | Effect::Seal
             | Effect::Payout(_)
             | Effect::Dispute
             | Effect::RestoredSale(_)
-            | Effect::RestoredStamping(_)
+            | Effect::RestoredStamping
             | Effect::ReappliedPayment
             | Effect::Other => return None,
         };

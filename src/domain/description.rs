@@ -14,10 +14,10 @@ use crate::names::{
 };
 use crate::payment::{PaymentReport, ReversalKind, ReversedAmount};
 use crate::portal::PortalCommand;
-use crate::recovery::{LostSale, LostStamping, RecoveryCommand};
+use crate::recovery::{LostSale, RecoveryCommand};
 use crate::refund::command::{PaidOut, RefundStep};
 use crate::refund::payout::{AttemptNote, Channel};
-use crate::stamping::{DocumentRef, SealedFile, StampSource};
+use crate::stamping::{DocumentRef, StampSource};
 
 /// The facts about a command that are known without reading the ledger.
 #[derive(Debug, Clone, Copy)]
@@ -70,7 +70,7 @@ pub enum Effect<'a> {
     /// Puts a stamp of the `order`, or else of the `account`, on a document.
     Stamping { document: &'a DocumentDigest, reference: Option<&'a DocumentRef> },
     /// Records a sealed file, or puts it back after a restore.
-    Seal(&'a SealedFile),
+    Seal,
     /// Records a clerk's report that the transfer `reference` refunded the `payment`.
     Settlement(Rupiah),
     /// Records that an attempt refunded the `payment` with the transfer `reference`.
@@ -88,7 +88,7 @@ pub enum Effect<'a> {
     /// Puts back a sale that a restore lost.
     RestoredSale(&'a LostSale),
     /// Puts back a stamping that a restore lost.
-    RestoredStamping(&'a LostStamping),
+    RestoredStamping,
     /// Records the `payment` again during a recovery.
     ReappliedPayment,
     /// Neither issues nor uses a stamp, and moves no money.
@@ -162,7 +162,7 @@ impl Action {
             },
             Self::RecordSeal(seal) => Description {
                 stamp: Some((seal.series, seal.number)),
-                effect: Effect::Seal(seal),
+                effect: Effect::Seal,
                 ..rules(FeatureLevel::TWO, Normal, WithTraffic, &[Admin, Sealer])
             },
 
@@ -275,12 +275,12 @@ const fn describe_recovery(command: &RecoveryCommand) -> Description<'_> {
         RecoveryCommand::RestoreStamping(stamping) => Description {
             order: Some(stamping.order),
             stamp: Some((stamping.series, stamping.number)),
-            effect: Effect::RestoredStamping(stamping),
+            effect: Effect::RestoredStamping,
             ..by_receipt
         },
         RecoveryCommand::RestoreSeal(seal) => Description {
             stamp: Some((seal.series, seal.number)),
-            effect: Effect::Seal(seal),
+            effect: Effect::Seal,
             ..by_receipt
         },
         RecoveryCommand::ReapplyPayment { payment } => Description {

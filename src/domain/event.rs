@@ -1,8 +1,8 @@
 //! Events: what a command did, as one typed fact.
 //!
 //! An [`Outcome`] has only what the caller does not know yet, so it cannot be read without its
-//! [`Action`]. This module alone joins the two. The books, the indexes, the feeds of events, the
-//! console and a restore each read the result, and only format it.
+//! [`Action`]. This module joins the two. The books, the indexes, the feeds of events, the console
+//! and a restore's comparison each read the result, and only format it.
 //!
 //! Events are never stored. They borrow from the command and its reply, because every sale derives
 //! some while it is applied.
@@ -135,8 +135,7 @@ pub struct UsedStamp<'a> {
 
 impl<'a> Event<'a> {
     /// Returns `None` for a refusal, and for an outcome that the action cannot have. Only a damaged
-    /// audit record has such a pair: storage asserts that each decision which it applies is a
-    /// refusal or has an event.
+    /// audit record has such a pair.
     pub fn new(action: &'a Action, outcome: &'a Outcome) -> Option<Self> {
         Some(match (action, outcome) {
             (Action::OpenSeries(terms), Outcome::SeriesOpened) => Self::SeriesOpened(terms),
@@ -209,7 +208,26 @@ impl<'a> Event<'a> {
                 return Self::of_recovery(command, outcome);
             }
 
-            _ => return None,
+            // These are spelt out, so that a new outcome does not compile without an arm.
+            (
+                _,
+                Outcome::Refused(_)
+                | Outcome::SeriesOpened
+                | Outcome::SeriesStateSet
+                | Outcome::SerialsSkipped(_)
+                | Outcome::SerialKeyRotated
+                | Outcome::OrderPlaced { .. }
+                | Outcome::OrderCancelled
+                | Outcome::OrderVoided { .. }
+                | Outcome::PolicySet
+                | Outcome::PaymentRecorded(_)
+                | Outcome::Refund(_)
+                | Outcome::DocumentStamped { .. }
+                | Outcome::StampedFromAccount { .. }
+                | Outcome::SealRecorded { .. }
+                | Outcome::RestoreRecorded
+                | Outcome::Recovery(_),
+            ) => return None,
         })
     }
 
@@ -238,7 +256,13 @@ impl<'a> Event<'a> {
                 order,
                 transfer: Transfer { payment, amount: *amount, reference },
             },
-            _ => return None,
+            (
+                RecoveryCommand::RestoreSale(_)
+                | RecoveryCommand::ReapplyPayment { .. }
+                | RecoveryCommand::RecordLostPayout { .. }
+                | RecoveryCommand::RestoreSeal(_),
+                _,
+            ) => return None,
         })
     }
 

@@ -10,7 +10,6 @@ use crate::order::Order;
 
 pub(super) fn refusal<V: LedgerView>(
     view: &V,
-
     command: &Command,
 ) -> Result<Option<Refusal>, V::Error> {
     let Some(caller) = &command.caller else { return Ok(None) };

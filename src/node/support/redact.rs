@@ -261,8 +261,8 @@ mod tests {
             ("[2001:db8::7]:7701 and 2001:db8::7", "<ip>:7701 and <ip>"),
             ("RocksDB version: 11.8.1", "RocksDB version: 11.8.1"),
             (
-                "2026-11-27T06:45:55.123Z stampede::operations::node",
-                "2026-11-27T06:45:55.123Z stampede::operations::node",
+                "2026-11-27T06:45:55.123Z stampede_node::assembly",
+                "2026-11-27T06:45:55.123Z stampede_node::assembly",
             ),
             ("{\"le\":\"0.000001\"} 1", "{\"le\":\"0.000001\"} 1"),
         ];

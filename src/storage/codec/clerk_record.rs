@@ -57,7 +57,7 @@ stored! {
         content with Spread,
         entry,
         payment_id,
-        aliases named "payment_id",
+        aliases,
     }
 }
 

@@ -44,7 +44,7 @@ stored! {
 
 stored! {
     Claim as proto::Claim {
-        batch named "reference",
+        batch,
         clerk,
         place named "claim.place",
         at: at_ms,

@@ -87,7 +87,7 @@ fn check_seals(seals: &Seals, what: &str) -> Result<(), StorageError> {
 
 stored! {
     Seal as proto::seals_record::Seal {
-        file: sealed_sha256 named "document_sha256",
+        file: sealed_sha256,
         place,
         at: at_ms,
     }
@@ -98,7 +98,7 @@ stored! {
         series: series_code,
         number,
         document: document_sha256,
-        file: sealed_sha256 named "document_sha256",
+        file: sealed_sha256,
     }
 }
 

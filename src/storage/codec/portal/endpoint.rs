@@ -23,7 +23,7 @@ stored! {
         state,
         target,
         secret,
-        progress: DeliveryProgress { cursor named "position", failures, overflow, problem },
+        progress: DeliveryProgress { cursor, failures, overflow, problem },
     }
 }
 
@@ -76,7 +76,7 @@ impl Spread<proto::ChangeEndpoint> for EndpointChange {
 
 stored! {
     DeliveryReport as proto::RecordDeliveries {
-        cursor named "position",
+        cursor,
         failures,
         overflow,
         problem,
@@ -122,7 +122,7 @@ stored! {
 }
 
 stored! {
-    FailureRange as proto::FailureRange { event_type, first, last named "position", events }
+    FailureRange as proto::FailureRange { event_type, first, last, events }
 }
 
 impl Stored<proto::FailedDeliveries> for Vec<FailedDelivery> {
