@@ -1,4 +1,4 @@
-//! What the console and debug bundles need from the process that runs the node.
+//! Diagnostics of the process that runs the node, for the console and debug bundles.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What the ports of a node share: connections, TLS, credentials, methods and errors.
+//! The shared parts of a node's ports: connections, TLS, credentials, methods and errors.
 //!
 //! A call meets these parts, in this order:
 //! - [`server`]: the settings of a gRPC port, with health checks and reflection.

@@ -1,6 +1,6 @@
-//! Who leads: transfers, hand-overs, drains and early elections.
+//! Changes of leader: transfers, hand-overs, drains and early elections.
 //!
-//! Raft stays safe whoever leads, so a mistake here costs only a pause.
+//! Raft stays safe under any leader, so a mistake here costs only a pause.
 
 mod dead_leader;
 mod drain;

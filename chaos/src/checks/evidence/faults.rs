@@ -145,12 +145,12 @@ impl<'a> Fault<'a> {
 }
 
 impl FaultSpan<'_> {
-    /// From the injection to the heal of this node, or else for ever.
+    /// From the injection to the heal of this node, or else forever.
     pub(crate) fn times(&self) -> RangeInclusive<u64> {
         self.injected_ns..=self.healed_ns.unwrap_or(u64::MAX)
     }
 
-    /// From the injection until the fault's last target was healed, or else for ever.
+    /// From the injection until the fault's last target was healed, or else forever.
     pub(crate) fn until_all_healed(&self) -> Range<u64> {
         self.injected_ns..self.all_healed_ns.unwrap_or(u64::MAX)
     }

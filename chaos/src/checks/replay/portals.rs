@@ -1,4 +1,4 @@
-//! What the model derives for V32 and V33 while the log is replayed: each portal's events, and the
+//! The portals' model for V32 and V33, which observes the replay: each portal's events, and the
 //! quotas at the indexes that the portals' records name.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! What a node has measured of its own work, beside what its peers have reported.
+//! A node's measurements of its own work, beside the reports of its peers.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
