@@ -115,7 +115,7 @@ async fn unpaid_orders_are_listed_by_id_without_reading_the_paid_ones() {
 #[tokio::test]
 async fn ended_orders_are_listed_by_id_without_reading_other_states() {
     let (_dir, ledger) = filled_ledger().await;
-    let mut commands = [900, 5].map(|id| cancel_order(id)).to_vec();
+    let mut commands = [900, 5].map(cancel_order).to_vec();
     commands.push(void_order(80));
     ledger.apply(vec![entry(4 + ORDERS, ORDERS, commands)]).await.unwrap();
 

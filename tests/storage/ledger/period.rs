@@ -266,7 +266,7 @@ async fn refunds_in_doubt_are_found_without_reading_a_backlog_of_voids() {
     for first in (0..500).step_by(10) {
         sell(&ledger, morning(1), first).await;
     }
-    let voids = (0..500).map(|order| void_order(order));
+    let voids = (0..500).map(void_order);
     apply(&ledger, morning(1), voids.collect()).await;
     let duplicate = |order: u64| {
         Command::from(PaymentReport::new(
